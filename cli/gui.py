@@ -1,5 +1,8 @@
 """Define the command `osediff-video gui`."""
 
+import os
+import sys
+import threading
 from pathlib import Path
 
 import click
@@ -13,7 +16,11 @@ SERVER = "Address"
 @command()
 @click.argument("folders", nargs=-1, type=click.Path(path_type=Path), metavar="[FOLDER]...")
 @option(
-    OUTPUT, "-o", "--output", type=click.Path(path_type=Path), help="Folder for results.  [default: the first FOLDER]"
+    OUTPUT,
+    "-o",
+    "--output",
+    type=click.Path(path_type=Path),
+    help="Folder for results.  [default: the first FOLDER, else your Videos folder]",
 )
 @option(
     SERVER,
@@ -37,24 +44,22 @@ def gui(
 ) -> None:
     """Start the web UI, to preview and restore videos and images.
 
-    It reads files below FOLDER, and files that are dropped on it. Without FOLDER that is the current folder, and unless
-    you set --host, also your home folder and removable drives. It uses the network only to download a model that you
-    ask for. After an interruption, the queue resumes at the next start.
+    It reads files below FOLDER, and files that are dropped on it. Without FOLDER it reads the current folder, your home
+    folder and removable drives, and has the same queue, output folder and settings wherever you start it; with --host,
+    only the current folder. It uses the network only to download a model that you ask for. After an interruption, the
+    queue resumes at the next start. A second start opens the web UI that is running.
     """
     from image_core.device.installation import complaint, import_complaint
     from image_core.errors import ModelNotFoundError
 
     if shortcut:
-        from cli.web_ui.shortcut import this_program, write_shortcut
-
         if missing := complaint("gui"):  # now, not in a window that closes at once
             raise ModelNotFoundError(f"the web UI: {missing}")
-        words = [*(str(folder.absolute()) for folder in folders or (Path(),)), "--host", host, "--port", str(port)]
-        words += ["--output", str(output.absolute())] if output else []
-        say(f"{write_shortcut([*this_program(), 'gui', *words, '--open'])}: click it to open the web UI")
+        say(f"{create_shortcut(folders, output, host, port)}: click it to open the web UI")
         return
 
-    from cli.web_ui.serve import LOOPBACK, RunsAlreadyError, serve
+    from cli.web_ui.folders import LOOPBACK
+    from cli.web_ui.serve import RunsAlreadyError, serve
 
     def ready(address: str) -> None:
         say(f"{address} is ready; Ctrl-C stops it, and the queue resumes at the next start")
@@ -63,12 +68,36 @@ def gui(
         if open_browser:
             click.launch(address)
 
+    earlier_threads = {*threading.enumerate()}
     try:
         serve(folders, output, host=host, port=port, ready=ready)
     except RunsAlreadyError as error:
-        if not open_browser:
+        if host not in LOOPBACK and not open_browser:  # a service must not report that it has started
             raise
-        say(f"{error.address} runs already, and is shown")  # the icon was clicked again
+        say(f"{error.address} is running already; opening it")
         click.launch(error.address)
     except ImportError as error:
         raise ModelNotFoundError(f"the web UI: {import_complaint(error, 'gui')}") from error
+    except KeyboardInterrupt:  # while it starts, or a second one while it stops
+        say("stopped; the queue resumes at the next start")
+    exit_if_busy({*threading.enumerate()} - earlier_threads)
+
+
+def create_shortcut(folders: tuple[Path, ...], output: Path | None, host: str, port: int) -> Path:
+    """Write the icon that starts the web UI with these arguments, and return it. Raises OutputError."""
+    from cli.web_ui.folders import LOOPBACK
+    from cli.web_ui.shortcut import this_program, write_shortcut
+
+    if not folders and host not in LOOPBACK:  # others must not get whichever folder the icon starts in
+        folders = (Path(),)
+    words = [*(str(folder.absolute()) for folder in folders), "--host", host, "--port", str(port)]
+    if output:
+        words += ["--output", str(output.absolute())]
+    return write_shortcut([*this_program(), "gui", *words, "--open"])
+
+
+def exit_if_busy(threads: set[threading.Thread]) -> None:
+    """End the process at once if a cancelled request still computes: native code aborts when Python ends beneath it."""
+    if any(not isinstance(thread, threading.Timer) for thread in threads):
+        sys.stdout.flush()
+        os._exit(0)

@@ -7,16 +7,20 @@ import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, fields, replace
+from functools import cache, cached_property
 from pathlib import Path
 from typing import Any
 
 from cli.web_ui.disabled import disabled_controls, overridden
+from cli.web_ui.entries import OPEN, Entry
+from cli.web_ui.estimates import Estimates
 from cli.web_ui.facts import describe_presets, entry_facts, plan_facts
-from cli.web_ui.folders import AUTOMATIC, Folders
+from cli.web_ui.folders import AUTOMATIC, Folders, is_present
 from cli.web_ui.form import PREFIX, RESTORATION_CONTROLS, offered_options
 from cli.web_ui.geometry import geometry_of
+from cli.web_ui.memory import Memory
 from cli.web_ui.presets import SAVED, save_preset
-from cli.web_ui.queue import OPEN, Entry, Queue
+from cli.web_ui.queue import Queue
 from cli.web_ui.request import NO_PRESET, Request
 from cli.web_ui.work import build_task
 from osediff_video import (
@@ -114,6 +118,11 @@ class Actions:
     folders: Folders
     queue: Queue
     estimated: tuple[object, Damage | None] = (None, None)
+    estimates: Estimates = field(default_factory=Estimates)
+
+    @cached_property
+    def memory(self) -> Memory:
+        return Memory(self.queue.folder)
 
     def request(self, source: str, controls: Controls) -> Request:
         """Return what the controls ask for, without a target. Raises OseDiffError or ValueError."""
@@ -254,7 +263,14 @@ class Actions:
         """Return the rows of the queue. is_local: the browser runs on this machine."""
         entries = self.queue.listed()
         first = next((entry for entry in entries if entry.state == "waiting"), None)
-        return [entry_facts(entry, self.folders, is_local, entry is first) for entry in entries]
+        exists = cache(is_present)
+        rows = []
+        for entry in entries:
+            row = entry_facts(entry, self.folders, is_local, entry is first)
+            if entry.state == "waiting" and not exists(entry.request.output):
+                row |= {"detail": f"{entry.request.output} is missing; connect its drive", "seconds": None}
+            rows.append(row)
+        return rows
 
 
 def list_unused(request: Request) -> set[str]:

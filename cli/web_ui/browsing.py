@@ -64,8 +64,7 @@ def describe_folder(folders: Folders, words: str) -> dict[str, Any]:
     links = [(one.name, one) for one in inner if one.is_dir() and folders.serves(one.resolve())]
     has_parent = path.parent != path and folders.serves(path.parent)
     if not has_parent or path in folders.roots:
-        tops = dict.fromkeys((*folders.roots, folders.output, *folders.own))
-        links += [(str(top), top) for top in tops if not top.is_relative_to(path)]
+        links += [(str(top), top) for top in folders.list_tops() if not top.is_relative_to(path)]
     return {
         "path": str(path),
         "parent": str(path.parent) if has_parent else None,

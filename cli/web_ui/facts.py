@@ -8,10 +8,11 @@ from pathlib import Path
 from typing import Any
 
 from cli.units import clock, size_of
-from cli.web_ui.folders import AUTOMATIC, Folders
+from cli.web_ui.entries import OPEN, Entry
+from cli.web_ui.folders import Folders
 from cli.web_ui.form import OWN_CONTROLS, PREFIX, control_name, form, offered_options, unset_value
+from cli.web_ui.model_rows import list_choices
 from cli.web_ui.presets import SAVED, get_presets_folder, read_saved_presets
-from cli.web_ui.queue import Entry
 from cli.web_ui.request import NO_PRESET, preset_values
 from cli.web_ui.wording import add_hint, reworded
 from osediff_video import (
@@ -24,9 +25,9 @@ from osediff_video import (
     read_preset,
     summarize,
 )
+from osediff_video.model_labels import label_model
 
 REPORT = "restore-report.html"
-RESIZE_ONLY = ("Resize only (none)", "none")
 BROWSER_VIDEOS = (".mp4", ".m4v", ".mov", ".mkv", ".webm")
 """Containers that a browser may play, depending on the codec."""
 
@@ -39,16 +40,17 @@ def setup_facts(folders: Folders, largest_upload: int) -> dict[str, Any]:
     limit = size_of(largest_upload)
     return {
         **describe_presets(),
-        "models": [*AUTOMATIC.items(), *((model.name, model.name) for model in usable), RESIZE_ONLY, *files],
+        "models": [*list_choices(models), *files],
         "prefilters": [
-            ("lite-x2", "lite-x2"),
-            *((model.name, model.name) for model in usable if model.scale == 1),
+            (label_model("lite-x2"), "lite-x2"),
+            *((label_model(model.name), model.name) for model in usable if model.scale == 1),
             *files,
         ],
         "controls": [asdict(control) | {"help": reworded(control.help)} for control in form().values()],
         "folder": str(folders.roots[0]),
         "files": folders.names(),
         "output": str(folders.output),
+        "home": str(Path.home().resolve()) if folders.is_personal else None,
         "largest_upload": largest_upload,
         "limit": f"Up to {limit} each. For larger files, open their folder or enter their path.",
         "too_large": f"is larger than {limit}. Open it by its path instead.",
@@ -168,15 +170,18 @@ def entry_facts(entry: Entry, folders: Folders, is_local: bool, is_next: bool = 
     """Return one row of the queue. is_local: the browser runs on this machine. is_next: none waits before it."""
     target = Path(entry.request.target)
     of_result = ["compare", "download"] * target.is_file() + ["reveal"] * is_local if entry.state == "done" else []
-    actions = {"done": [*of_result, "log"], "failed": ["resume", "log"], "paused": ["resume"]}.get(entry.state)
+    of_failure = ["log"] if entry.is_damaged else ["resume", "log"]
+    actions = {"done": [*of_result, "log"], "failed": of_failure, "paused": ["resume"]}.get(entry.state)
+    has_failed = entry.state == "failed" and not entry.is_damaged
     return {
         "number": entry.number,
-        "name": target.name,
+        "name": Path(entry.request.source).name if has_failed else target.name,
         "place": str(target),
         "source": entry.request.source,
         "state": entry.state,
         "share": compute_share(entry),
         "seconds": estimate_rest(entry),
+        "estimate": entry.request.key if entry.state in OPEN else None,
         "report": f"report/{entry.number}/{REPORT}" if entry.request.restore_into and entry.state == "done" else None,
         "detail": shortened(detail_of(entry), folders),
         "lines": [shortened(line, folders) for line in entry.lines],
@@ -207,17 +212,20 @@ def detail_of(entry: Entry) -> str:
     if entry.state != "running":
         return f"{entry.frames} frames finished" if entry.frames else ""
     if progress is None:
-        return "loading the model"
+        return "analyzing the source and loading the model"
     if progress.final_pass:
         return f"final encode, pass {progress.final_pass}: frame {progress.encoded} of {progress.frames}"
-    left = "" if progress.eta_s is None else f", {clock(progress.eta_s)} left"
     if progress.written:
-        return f"writing frame {progress.written} of {progress.frames}{left}"
+        return f"writing frame {progress.written} of {progress.frames}"
+    if progress.activity and not progress.frames:
+        return progress.activity
     if entry.request.is_image:
-        return f"{progress.frames}%{left}"
+        return f"{progress.frames}%"
     total = f" of {progress.total}" if progress.total else ""
+    if progress.activity:
+        return f"frame {progress.frames}{total}, {progress.activity}"
     size = f", output about {size_of(progress.estimated_bytes)}" if progress.estimated_bytes else ""
-    return f"frame {progress.frames}{total}, {progress.fps:.2f} fps{left}{size}"
+    return f"frame {progress.frames}{total}, {progress.fps:.2f} fps{size}"
 
 
 def shortened(message: str, folders: Folders) -> str:

@@ -4,9 +4,12 @@ import os
 import string
 import sys
 from collections.abc import Collection
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import count
 from pathlib import Path
+
+import platformdirs
 
 from osediff_video import MediaError, OutputError, chosen_model, model_names
 
@@ -18,6 +21,8 @@ AUTOMATIC = {"Auto": "auto", "Standard, crisp": "auto-crisp", "Standard, keeps g
 
 MOST_NAMES = 500
 
+LOOPBACK = ("127.0.0.1", "localhost", "::1")
+
 
 @dataclass(frozen=True)
 class Folders:
@@ -27,16 +32,28 @@ class Folders:
     output: folder that results are written to.
     uploads: folder of files that were dropped on the page.
     own: the user's home folder and removable drives, which are served without their hidden folders.
+    earlier: sources and results of jobs that the user has queued from other folders.
     """
 
     roots: tuple[Path, ...]
     output: Path
     uploads: Path
     own: tuple[Path, ...] = ()
+    earlier: frozenset[Path] = frozenset()
+
+    @property
+    def is_personal(self) -> bool:
+        """Return whether no folder was named and only this machine is served."""
+        return bool(self.own)
+
+    def list_tops(self) -> list[Path]:
+        """Return the served folders to offer: those that exist now."""
+        return list(filter(is_present, dict.fromkeys((*self.roots, self.output, *self.own))))
 
     def serves(self, place: Path) -> bool:
         """Return whether a resolved path lies in a root, in the output folder, or in the user's own folders."""
-        if any(place.is_relative_to(root) for root in (*self.roots, self.output)):
+        whole = {*self.roots, self.output} - {*self.own}
+        if any(one in whole or one in self.earlier for one in (place, *place.parents)):
             return True
         inside = (place.relative_to(top).parts for top in self.own if place.is_relative_to(top))
         return any(not is_private(parts) for parts in inside)
@@ -45,7 +62,10 @@ class Folders:
         """Return the folder whose layout the result of a source mirrors; None for a dropped file."""
         if source.is_relative_to(self.uploads):
             return None
-        return next((root for root in (*self.roots, *self.own) if source.is_relative_to(root)), None)
+        roots = self.roots
+        if self.is_personal:  # so that a result's place does not depend on the current folder
+            roots = locate_personal_output(), *self.own, *roots
+        return next((root for root in roots if source.is_relative_to(root)), None)
 
     def resolve_path(self, words: str) -> Path:
         """Return the absolute path that a user typed, links resolved. Raises MediaError."""
@@ -67,7 +87,7 @@ class Folders:
         """Return the file or folder that a user named, links resolved. Raises MediaError for one outside the roots."""
         place = self.resolve_path(words)
         if not (self.serves(place) or place.is_relative_to(self.uploads)):
-            shown = ", ".join(map(str, (*self.roots, *self.own)))
+            shown = ", ".join(map(str, self.list_tops()))
             raise MediaError(
                 f"{words}: is outside the folders of this web UI ({shown}); drop the file here, or restart with "
                 "osediff-video gui FOLDER"
@@ -81,19 +101,19 @@ class Folders:
 
     def choose_output(self, words: str, create: bool = False) -> "Folders":
         """Return these folders with the output folder that a user named; none keeps it. Raises OseDiffError."""
-        if not words.strip():
-            return self
-        place = self.resolve_path(words)
+        place = self.resolve_path(words) if words.strip() else self.output
         if not self.serves(place):
-            shown = ", ".join(map(str, dict.fromkeys((*self.roots, self.output, *self.own))))
+            shown = ", ".join(map(str, self.list_tops()))
             raise OutputError(
                 f"{place}: is outside the folders of this web UI ({shown}); choose one inside them, or restart with "
                 "osediff-video gui -o FOLDER"
             )
         if create:
             create_folder(place)
-        if not place.is_dir() or not os.access(place, os.W_OK):
-            raise OutputError(f"{place}: is missing or read-only; choose another output folder")
+        if not is_present(place):
+            raise OutputError(f"{place}: the output folder is missing; connect its drive, or choose another folder")
+        if words.strip() and not os.access(place, os.W_OK):
+            raise OutputError(f"{place}: is read-only; choose another output folder")
         return replace(self, output=place)
 
     def model_files(self) -> list[tuple[str, str]]:
@@ -138,7 +158,7 @@ def is_private(parts: tuple[str, ...]) -> bool:
 
 
 def list_own_folders() -> tuple[Path, ...]:
-    """Return the home folder, and where the system mounts this user's other drives."""
+    """Return the home folder, and where the system mounts this user's other drives, now or later."""
     home = Path.home()
     if sys.platform == "win32":
         drives = [Path(f"{letter}:\\") for letter in string.ascii_uppercase if f"{letter}:" != home.drive.upper()]
@@ -146,7 +166,16 @@ def list_own_folders() -> tuple[Path, ...]:
         drives = [Path("/Volumes"), Path("/media", home.name), Path("/run/media", home.name)]
     # a service may have / as its home
     places = [home] * (home != home.parent) + drives
-    return tuple(place.resolve() for place in places if os.path.isdir(place))  # noqa: PTH112 - an empty drive raises
+    return tuple(place.resolve() if is_present(place) else place for place in places)
+
+
+def is_present(folder: Path) -> bool:
+    return os.path.isdir(folder)  # noqa: PTH112 - pathlib raises for an empty drive, and for a share that is gone
+
+
+def locate_personal_output() -> Path:
+    """Return the output folder of a web UI for which no folder was named."""
+    return platformdirs.user_videos_path().resolve()
 
 
 def create_folder(folder: Path) -> None:
@@ -170,3 +199,16 @@ def make_folders(roots: tuple[Path, ...], output: Path | None, uploads: Path) ->
     uploads.mkdir(parents=True, exist_ok=True)
     resolved = tuple(root.resolve() for root in roots)
     return Folders(resolved, (output or roots[0]).resolve(), uploads.resolve())
+
+
+def make_personal_folders(output: Path | None, uploads: Path) -> Folders:
+    """Return the folders of a web UI without named ones. Raises OutputError.
+
+    output: None is the user's folder of videos.
+    """
+    folders = replace(make_folders((Path(),), output, uploads), own=list_own_folders())
+    if output is not None:
+        return folders
+    with suppress(OutputError):  # it may be on a drive that is gone; the web UI says so, and offers to change it
+        create_folder(platformdirs.user_videos_path())
+    return replace(folders, output=locate_personal_output())

@@ -80,7 +80,3 @@ EXAMPLES = {
 
 CONTAINERS = {"": "Auto", ".mp4": "MP4", ".mkv": "MKV", ".mov": "MOV", ".webm": "WebM"}
 IMAGE_FORMATS = {"": "Same as source", ".png": "PNG", ".jpg": "JPEG", ".webp": "WebP", ".tif": "TIFF"}
-MODEL_LABELS = {
-    "lite-x2-small": "Fast", "fast": "Fast", "auto": "Standard", "auto-crisp": "Standard", "best": "Best",
-    "none": "Resize only",
-}  # fmt: skip

@@ -15,7 +15,8 @@ from cli.web_ui.actions import (
     split_name,
 )
 from cli.web_ui.disabled import disabled_controls
-from cli.web_ui.estimates import Estimates
+from cli.web_ui.earlier import FOLDER, EarlierResults
+from cli.web_ui.estimates import Cost, Estimates
 from cli.web_ui.facts import settings_of, shortened
 from cli.web_ui.folders import Folders
 from cli.web_ui.form import control_name, form, offered_options
@@ -35,12 +36,12 @@ from osediff_video import (
     read_preset,
 )
 
-FOLDER = "Restored"
 SHOWN_OTHERWISE = ("model", "size", "crf", "preset", "container")
 """Controls that keep the user's Auto, and show beside it what that stands for."""
 
 OpenFile = dict[str, Any]
 """As the browser sends it: `source`, `controls`, and `fixed`, the controls that count even at their default.
+`failed` says that its findings have failed.
 Without `automatic`, as in earlier releases, the typed name and file type are ignored."""
 
 
@@ -49,7 +50,10 @@ class Planner:
 
     def __init__(self, actions: Actions) -> None:
         self.actions = actions
-        self.estimates = Estimates()
+
+    @property
+    def estimates(self) -> Estimates:
+        return self.actions.estimates
 
     @property
     def folders(self) -> Folders:
@@ -75,7 +79,10 @@ class Planner:
         looked, item = self._look_at(file)
         facts = self.actions.describe(looked, item.preset or "chosen", item.command)
         automatic = list_automatic(looked.request, item)
-        return facts | describe_item(item) | {"automatic": automatic, "place": self.locate(looked.task.target)}
+        request = self.find_earlier().follow(looked.request)
+        checked = create_restorer(request).check(build_item(request))
+        target = checked.target if checked.state == MADE_EARLIER and checked.target else looked.task.target
+        return facts | describe_item(item) | {"automatic": automatic, "place": self.locate(target)}
 
     def describe(self, file: OpenFile) -> dict[str, Any]:
         """Return the findings on a file, with its time and size and the free space. Raises OseDiffError."""
@@ -85,16 +92,26 @@ class Planner:
             looked = self.look(file)
             with self.estimates.lend(self.actions.queue) as models:
                 planned = Runner(models).plan(looked.task)
-            return facts | describe_sequence(looked) | {"seconds": planned.seconds, "bytes": planned.bytes}
+            return facts | describe_sequence(looked) | self._estimate(looked.request, planned.seconds, planned.bytes)
         request = self.build_request(file)
         item = self._find(request)
         earlier = ""
         if item.target:
+            with arguments_checked():
+                request = self.find_earlier().follow(self.name_result(request, file, item))
             with self.estimates.lend(self.actions.queue) as models:
-                item, earlier = plan_request(self.name_result(request, file, item), models)
+                item, earlier = plan_request(request, models)
         if item.state != "planned":
             return facts | {"state": item.state, "summary": shortened(item.summary, self.folders)}
-        return facts | describe_item(item) | {"seconds": item.seconds, "bytes": item.bytes, "earlier": earlier}
+        return facts | describe_item(item) | self._estimate(request, item.seconds, item.bytes) | {"earlier": earlier}
+
+    def find_earlier(self) -> EarlierResults:
+        return EarlierResults(self.folders, self.actions.memory.recall_outputs())
+
+    def list_estimates(self, keys: list[str]) -> dict[str, Any]:
+        """Return the present time and size of files, by the `estimate` of their findings."""
+        costs = {key: self.estimates.estimate(key) for key in keys}
+        return {key: cost._asdict() for key, cost in costs.items() if cost}
 
     def build_request(self, file: OpenFile) -> Request:
         """Return the request of a file, without a target. Raises OseDiffError."""
@@ -124,6 +141,10 @@ class Planner:
     def locate(self, target: Path) -> str:
         """Return where a result goes, as seen from the output folder."""
         return shortened(str(target), self.folders)
+
+    def _estimate(self, request: Request, seconds: float, size: int) -> dict[str, Any]:
+        self.estimates.add_plan(request, Cost(seconds, size))
+        return {"estimate": request.key, **self.list_estimates([request.key])[request.key]}
 
     def _find(self, request: Request) -> RestoreItem:
         source = Path(request.source)

@@ -3,76 +3,42 @@
 Each request is a small file; what is finished of it is in the job's own folder beside the result, as for a command.
 """
 
-import json
 import math
 import sys
 import threading
 import traceback
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import asdict, dataclass, field, replace
-from functools import partial
+from dataclasses import replace
+from functools import cache, partial
 from pathlib import Path
-from typing import Any, Literal
 
 from filelock import Timeout
 
-from cli.web_ui.request import Request, from_json
+from cli.web_ui.entries import (
+    OPEN,
+    Entry,
+    State,
+    check_stamp,
+    frames_of,
+    locate_entry,
+    read_entries,
+    read_entry,  # noqa: F401 - released under this module's name
+    stamp_of,
+    write_entry,
+)
+from cli.web_ui.folders import is_present
+from cli.web_ui.request import Request
 from cli.web_ui.work import MODELS, Work
 from image_core.storage.locks import make_lock
-from osediff_video import MediaError, OseDiffError, OutputError, Progress, Runner, discard_unfinished, unfinished_frames
+from osediff_video import MediaError, OseDiffError, OutputError, Progress, Runner, discard_unfinished
 
-State = Literal["waiting", "running", "paused", "done", "failed"]
-OPEN: tuple[State, ...] = ("waiting", "running", "paused")
+RECHECK_S = 2.0
+"""So often the queue looks for an output folder that is missing."""
 
 
 class StoppedError(Exception):
     """Report that a user stopped the work; raised where it reports its progress."""
-
-
-@dataclass
-class Entry:
-    """Hold one request and how far it is.
-
-    number: counts up as requests are added.
-    stamp: size and time of the source when it was queued; another one means another file.
-    lines: what happened, in sentences.
-    ok: finished and verified.
-    begun: unfinished work beside the result is of this request, so that it may be discarded.
-    frames: finished by earlier runs; None where there are none.
-    progress: of the work, as it runs.
-    summary, span_s: as in `Outcome`.
-    rank: its place in the queue after a reordering; None is its number.
-    total: frames of the whole result, once it has run.
-    """
-
-    number: int
-    request: Request
-    stamp: tuple[int, int]
-    state: State = "waiting"
-    lines: tuple[str, ...] = ()
-    ok: bool = False
-    begun: bool = False
-    frames: int | None = None
-    progress: Progress | None = field(default=None, compare=False)
-    summary: str = ""
-    span_s: tuple[float, ...] = ()
-    rank: float | None = None
-    total: int | None = None
-
-    @property
-    def place(self) -> float:
-        return self.number if self.rank is None else self.rank
-
-    @property
-    def kept_share(self) -> float:
-        """Return how much of the result earlier runs have finished, 0 to 1."""
-        return min(1.0, self.frames / self.total) if self.frames and self.total else 0.0
-
-    @property
-    def planned_s(self) -> float:
-        """Return the estimate for what earlier runs have left; 0 without one."""
-        return self.request.seconds * (1 - self.kept_share)
 
 
 def is_locked(folder: Path) -> bool:
@@ -90,6 +56,7 @@ class Queue:
     """Run requests one after another in a thread of its own, as a context.
 
     folder: where requests are kept. work: what carries one out. Raises OutputError if another program uses the folder.
+    A request whose output folder is missing, as on a drive that was unplugged, waits for it.
     """
 
     def __init__(self, folder: Path, work: Work) -> None:
@@ -133,6 +100,7 @@ class Queue:
             except OSError as error:
                 raise OutputError(f"the queue cannot be saved in {self.folder} ({error.strerror})") from error
             self.entries[entry.number] = entry
+            self._remove_outdated(entry, "failed")
             self.changed.notify_all()
         return entry
 
@@ -149,7 +117,7 @@ class Queue:
         """Let a paused or failed request go on, with the source as it is now if nothing of it is finished."""
         with self.changed:
             entry = self.entries.get(number)
-            if entry is None or entry.state not in ("paused", "failed"):
+            if entry is None or entry.is_damaged or entry.state not in ("paused", "failed"):
                 return
             with suppress(MediaError):
                 entry.stamp = stamp_of(Path(entry.request.source)) if not entry.frames else entry.stamp
@@ -180,6 +148,13 @@ class Queue:
         if not is_running and entry.begun and entry.state != "done":
             discard_unfinished(Path(entry.request.target))
 
+    def revise(self, estimate: Callable[[Request], float | None]) -> None:
+        """Give the unfinished requests new estimates. estimate: returns seconds, or None to keep the old ones."""
+        with self.changed:
+            for entry in self.entries.values():
+                if entry.state in OPEN and (seconds := estimate(entry.request)):
+                    entry.request = replace(entry.request, seconds=seconds)
+
     @contextmanager
     def held(self) -> Iterator[None]:
         """Hold the running request at its next frame while something short has the machine."""
@@ -199,6 +174,11 @@ class Queue:
 
     def _find_waiting(self) -> Entry | None:
         return next((entry for entry in self.listed() if entry.state == "waiting"), None)
+
+    def _find_ready(self) -> Entry | None:
+        exists = cache(is_present)
+        waiting = (entry for entry in self.listed() if entry.state == "waiting")
+        return next((entry for entry in waiting if exists(entry.request.output)), None)
 
     def _stop_if_running(self, number: int) -> None:
         if self.running == number:
@@ -232,15 +212,25 @@ class Queue:
         except StoppedError:
             self._end(entry, "waiting", ())  # unless it was paused or removed meanwhile
         except OseDiffError as error:
-            self._end(entry, "failed", (str(error),))
+            self._fail(entry, (str(error),))
         except Exception as error:  # one request that fails for whatever reason must not end the others
             traceback.print_exc(file=sys.stderr)
-            self._end(entry, "failed", (f"{type(error).__name__}: {error}",))
+            self._fail(entry, (f"{type(error).__name__}: {error}",))
         else:
             entry.summary, entry.span_s = outcome.summary, outcome.span_s
             if outcome.target:
                 entry.request = replace(entry.request, target=str(outcome.target))
-            self._end(entry, "done" if outcome.ok else "failed", outcome.lines, outcome.ok)
+            if outcome.ok:
+                self._end(entry, "done", outcome.lines, ok=True)
+            else:
+                self._fail(entry, outcome.lines)
+
+    def _fail(self, entry: Entry, lines: tuple[str, ...]) -> None:
+        """End a request as failed, unless its drive is gone or the program stops: then it goes on later."""
+        if self.closing or not is_present(entry.request.output):
+            self._end(entry, "waiting", ())
+        else:
+            self._end(entry, "failed", lines)
 
     def _next(self) -> Entry | None:
         """Wait for a request and return it; None at the end."""
@@ -248,14 +238,14 @@ class Queue:
             while True:
                 if self.closing:
                     return None
-                if entry := self._find_waiting():
+                if entry := self._find_ready():
                     self.running, self.stopping = entry.number, False
                     entry.state, entry.progress = "running", None
                     self._save(entry)
                     return entry
                 MODELS.release()
                 self.awake.close()
-                self.changed.wait()
+                self.changed.wait(RECHECK_S if self._find_waiting() else None)
 
     def _end(self, entry: Entry, state: State, lines: tuple[str, ...], ok: bool = False) -> None:
         with self.changed:
@@ -265,6 +255,8 @@ class Queue:
                 entry.state, entry.lines, entry.ok = state, lines, ok
             entry.frames = None if removed else frames_of(entry.request)
             self._save(entry)
+            if state == "done":
+                self._remove_outdated(entry, "done")
         if removed and state != "done" and entry.begun:
             try:
                 discard_unfinished(Path(entry.request.target))
@@ -273,10 +265,18 @@ class Queue:
                     self.entries[entry.number] = entry
                     self._end(entry, "failed", (str(error),))
 
+    def _remove_outdated(self, new: Entry, state: State) -> None:
+        """Remove the entries of a state that a new one for the same result makes pointless."""
+        for old in [one for one in self.entries.values() if one.state == state and one is not new]:
+            is_retried = state == "failed" and old.request.source == new.request.source and not old.begun
+            if is_retried or old.request.target == new.request.target:
+                del self.entries[old.number]
+                with suppress(OSError):
+                    self._file(old.number).unlink()
+
     def _load(self) -> None:
         """Read the requests of an earlier program; what ran then waits."""
-        for file in sorted(self.folder.glob("[0-9]*.json")):
-            entry = read_entry(file)
+        for entry in read_entries(self.folder):
             entry.frames = frames_of(entry.request) if entry.state in OPEN else None
             self.entries[entry.number] = entry
 
@@ -286,54 +286,4 @@ class Queue:
                 write_entry(self._file(entry.number), entry)
 
     def _file(self, number: int) -> Path:
-        return self.folder / f"{number:06d}.json"
-
-
-def write_entry(file: Path, entry: Entry) -> None:
-    """Store a request, whole or not at all. Raises OSError."""
-    values = asdict(entry)
-    del values["progress"], values["frames"]
-    part = file.with_suffix(".part")
-    part.write_text(json.dumps(values), encoding="utf-8")
-    part.replace(file)
-
-
-def read_entry(file: Path) -> Entry:
-    """Return a kept request. One that cannot be read whole has failed and says why, so that nothing goes unseen."""
-    number = int(file.stem)
-    try:
-        values: dict[str, Any] = json.loads(file.read_text(encoding="utf-8"))
-        request, unknown = from_json(values["request"])
-        stamp, state = tuple(values["stamp"]), values["state"]
-        entry = Entry(number, request, stamp, state, tuple(values["lines"]), values["ok"], values["begun"])
-        entry.summary, entry.span_s = values.get("summary", ""), tuple(values.get("span_s", ()))
-        entry.rank = values.get("rank")
-        entry.total = values.get("total")
-    except (OSError, ValueError, TypeError, KeyError) as error:
-        why = f"cannot be read any more ({type(error).__name__}); add the file again, then clear this"
-        return Entry(number, Request("", str(file)), (0, 0), "failed", (why,))
-    if unknown and state in OPEN:
-        names = ", ".join(unknown)
-        why = f'was queued by another version, which also set {names}; "Retry" goes on without, as by default'
-        return replace(entry, state="failed", lines=(why,))
-    return replace(entry, state="waiting") if state == "running" else entry
-
-
-def frames_of(request: Request) -> int | None:
-    """Return how many frames of an unfinished result are on the disk; None where there are none."""
-    return None if request.is_image else unfinished_frames(Path(request.target)) or None
-
-
-def stamp_of(source: Path) -> tuple[int, int]:
-    """Return size and time of change of a source. Raises MediaError for a missing one."""
-    try:
-        status = source.stat()
-    except OSError as error:
-        raise MediaError(f"{source}: no such file ({error.strerror})") from error
-    return status.st_size, status.st_mtime_ns
-
-
-def check_stamp(entry: Entry) -> None:
-    """Refuse a source that is not what was queued. Raises MediaError."""
-    if stamp_of(Path(entry.request.source)) != entry.stamp:
-        raise MediaError(f"{entry.request.source}: changed after it was queued; add it again")
+        return locate_entry(self.folder, number)

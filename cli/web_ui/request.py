@@ -1,7 +1,12 @@
 """Hold what a user asked for on the page, as options of the API and as the words of the equal command."""
 
+import hashlib
+import json
+import os
 from collections.abc import Collection
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import asdict, dataclass, field, fields, replace
+from functools import cached_property
+from pathlib import Path
 from typing import Any, TypeVar
 
 from cli.web_ui.form import OWN_CONTROLS, RESTORATION_CONTROLS, offered_options
@@ -63,6 +68,23 @@ class Request:
     def base(self) -> Preset:
         """Return the settings that the controls start from. Raises PresetError."""
         return Preset(NO_PRESET) if self.preset == NO_PRESET else read_preset(self.preset)
+
+    @property
+    def output(self) -> Path:
+        """Return the output folder that the user chose. It has to exist; folders below it are created."""
+        return Path(self.restore_into or self.target).parent
+
+    @cached_property
+    def key(self) -> str:
+        """Return a short text that identifies the source with its settings."""
+        return hashlib.sha256(os.fsencode(self.source + self.settings_key)).hexdigest()[:16]
+
+    @property
+    def settings_key(self) -> str:
+        """Return a text that is equal for requests that treat their sources alike, wherever the results go."""
+        places = {"source": "", "target": "", "restore_into": "", "is_image": False, "is_named": False}
+        values = asdict(self) | places | {"overwrite": False, "seconds": 0, "chosen": sorted(self.chosen)}
+        return json.dumps(values, sort_keys=True)
 
     @property
     def scale(self) -> float | None:

@@ -1,20 +1,24 @@
 """Queue the open files as they are planned, and ask first what to do with earlier results."""
 
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from itertools import chain, count
 from pathlib import Path
 from typing import Any
 
 from cli.web_ui.actions import arguments_checked, controls_from
+from cli.web_ui.earlier import EarlierResults
+from cli.web_ui.entries import OPEN
 from cli.web_ui.facts import shortened
 from cli.web_ui.folders import Folders
 from cli.web_ui.planning import OpenFile, Planner
-from cli.web_ui.queue import OPEN
+from cli.web_ui.reports import Reports
 from cli.web_ui.request import Request
-from cli.web_ui.work import build_item, create_restorer, label_model
-from osediff_video import OseDiffError, Restorer, find_sources
+from cli.web_ui.work import build_item, create_restorer
+from osediff_video import MADE_EARLIER, MediaError, OseDiffError, OutputError, find_sources, read_frame
+from osediff_video.model_labels import label_model
 
 EARLIER = ("", "ask", "replace", "keep", "skip")
 
@@ -30,21 +34,28 @@ class Start:
     planner: Planner
     earlier: str = ""
     errors: list[str] = field(default_factory=list)
+    conflicts: dict[str, str] = field(default_factory=dict)  # what is in the way, by target
+    suspects: set[str] = field(default_factory=set)  # sources whose findings in the browser have failed
+    refused: list[tuple[Request, str]] = field(default_factory=list)
 
     def add(self, files: Sequence[OpenFile]) -> dict[str, Any]:
         """Queue the files, each to be planned again when its turn comes. Returns the errors and the conflicts."""
         if self.earlier not in EARLIER:
             raise OseDiffError(f"earlier: expected one of {' '.join(EARLIER).strip()}, got {self.earlier!r:.40}")
         sequences: list[OpenFile] = []
-        requests = list(self.name_results(self.collect(files, sequences)))
-        conflicts = self.find_conflicts(requests) if self.earlier else {}
-        if conflicts and self.earlier == "ask":
-            named = [f"{Path(target).name} {reason}" for target, reason in conflicts.items()]
-            return {"errors": [], "conflicts": named}
+        requests = []
+        for named in self.name_results(self.collect(files, sequences)):
+            with self.noting_errors(), arguments_checked():
+                if checked := self.check(named):
+                    requests.append(checked)
+        if self.conflicts and self.earlier == "ask":
+            lines = [f"{Path(target).name} {reason}" for target, reason in self.conflicts.items()]
+            return {"errors": [], "conflicts": lines}
+        self.report_refused()
         actions = self.planner.actions
         for request in requests:
             with self.noting_errors():
-                if request.target not in conflicts:
+                if request.target not in self.conflicts:
                     actions.queue.add(request)
                 elif self.earlier == "replace":
                     actions.queue.add(replace(request, overwrite=True))
@@ -72,6 +83,8 @@ class Start:
                     sequences.append(file)
                     continue
                 request = self.planner.build_request(file)
+                if file.get("failed"):
+                    self.suspects.add(request.source)
                 for path in list_images(self.planner.folders, Path(request.source)):
                     requests[path] = replace(request, source=str(path)), file
         return requests
@@ -92,17 +105,39 @@ class Start:
                     taken.add(request.target)
                     yield request
 
-    def find_conflicts(self, requests: Sequence[Request]) -> dict[str, str]:
-        """Return what is in the way of each target that has an earlier result."""
-        restorers: dict[str, Restorer] = {}  # each reads the records of the folder once
-        conflicts = {}
-        for request in requests:
-            settings = repr(replace(request, source="", target="", is_image=False, is_named=False, seconds=0))
-            with self.noting_errors(), arguments_checked():
-                restorers[settings] = restorers.get(settings) or create_restorer(request)
-                if (item := restorers[settings].check(build_item(request))).needs_overwrite:
-                    conflicts[request.target] = item.summary.removeprefix(f"{item.target}: ")
-        return conflicts
+    def check(self, request: Request) -> Request | None:
+        """Return a request to queue and note its conflict; None if the queue shows its result. Raises OseDiffError."""
+        if not request.is_named and request.key in self.unfinished:
+            raise OutputError(f"{Path(request.source).name}: is in the queue already")
+        request = self.results.follow(request)
+        item = self.results.check(request)
+        if item.state == MADE_EARLIER:
+            return None if str(item.target) in self.finished else request
+        if reason := find_fault(request, request.source in self.suspects):
+            self.refused.append((request, reason))
+            raise MediaError(f"{Path(request.source).name}: {reason}")
+        if item.needs_overwrite and self.earlier:
+            self.conflicts[request.target] = item.summary.removeprefix(f"{item.target}: ")
+        return request
+
+    def report_refused(self) -> None:
+        reports = Reports(self.planner.actions.queue.folder)
+        for request, reason in self.refused:
+            reports.note(request, reason)
+        for folder in {request.restore_into for request, _ in self.refused}:
+            reports.write(folder)
+
+    @cached_property
+    def results(self) -> EarlierResults:
+        return self.planner.find_earlier()
+
+    @cached_property
+    def unfinished(self) -> set[str]:
+        return {entry.request.key for entry in self.planner.actions.queue.listed() if entry.state in OPEN}
+
+    @cached_property
+    def finished(self) -> set[str]:
+        return {entry.request.target for entry in self.planner.actions.queue.listed() if entry.state == "done"}
 
     def name_second(self, request: Request) -> Request:
         """Return the request under a free name that tells its model: a (Best).mp4."""
@@ -113,6 +148,16 @@ class Start:
         paths = (target.with_stem(f"{target.stem} ({mark})") for mark in marks)
         free = next(path for path in paths if not path.exists() and str(path) not in queued)
         return replace(request, target=str(free), is_named=True)
+
+
+def find_fault(request: Request, is_suspect: bool) -> str:
+    """Return why a source cannot be restored, or "". Planning a video takes a second, so one frame is tried first."""
+    if not (request.is_image or is_suspect):
+        with suppress(OseDiffError):
+            read_frame(request.source)
+            return ""
+    item = create_restorer(request, redoes=True).plan(build_item(request), estimate=False, quick=True)
+    return item.summary if item.state == "failed" else ""
 
 
 def list_images(folders: Folders, source: Path) -> list[Path]:

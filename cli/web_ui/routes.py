@@ -1,6 +1,5 @@
-"""Map the addresses of the web UI to its actions, and refuse requests that other sites make."""
+"""Map the addresses of the web UI to its actions."""
 
-import json
 import mimetypes
 import re
 from collections.abc import Callable
@@ -20,19 +19,21 @@ from cli.web_ui.actions import STATIC, Actions, Looked, controls_from
 from cli.web_ui.browsing import describe_folder, open_path
 from cli.web_ui.facts import BROWSER_VIDEOS, REPORT, setup_facts, shortened
 from cli.web_ui.form import PREFIX
+from cli.web_ui.middleware import (  # noqa: F401 - some were released under this module's name
+    HEADERS,
+    LOCAL_HOSTS,
+    QuietStop,
+    SameOriginOnly,
+    answer,
+    refusal,
+)
 from cli.web_ui.models import Models, list_prefilter_files
 from cli.web_ui.planning import Planner
 from cli.web_ui.restoring import Start
 from cli.web_ui.views import Views, picture_of, read_poster
 from osediff_video import OseDiffError
 
-LOCAL_HOSTS = re.compile(rb"(127\.0\.0\.1|localhost|\[::1\])(:\d+)?", re.IGNORECASE)
-HEADERS = [
-    (b"content-security-policy", b"default-src 'self'; img-src 'self' data:; object-src 'none'"),
-    (b"x-content-type-options", b"nosniff"),
-    (b"cache-control", b"no-cache"),  # after an upgrade, old scripts must not meet a new server
-]
-REPORT_PARTS = (".css", ".mp4", ".jpg", ".jpeg", ".png", ".webp", ".avif", ".bmp", ".tif", ".tiff")
+REPORT_PARTS = (".css", ".js", ".mp4", ".jpg", ".jpeg", ".png", ".webp", ".avif", ".bmp", ".tif", ".tiff")
 OF_LIVE_FRAME = {"keep_rotation": False, "strict": False}  # it is shown upright, and is not encoded
 Body = dict[str, Any]
 
@@ -50,12 +51,8 @@ def build_app(actions: Actions, views: Views, is_local: bool) -> Starlette:
     routes = [*api_routes(actions, views, is_local), *file_routes(actions, views)]
     app = Starlette(routes=routes, exception_handlers=dict.fromkeys((OseDiffError, OSError, ValueError), refuse))
     app.add_middleware(SameOriginOnly, is_local=is_local)
+    app.add_middleware(QuietStop)
     return app
-
-
-def answer(values: Any, status: int = 200) -> Response:
-    """Return JSON in ASCII, which also carries file names that are not valid UTF-8."""
-    return Response(json.dumps(values), status, media_type="application/json")
 
 
 def post(path: str, action: Callable[[Body], Any]) -> Route:
@@ -74,7 +71,12 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
 
     def status(request: Request) -> Response:
         previewing = views.progress(request.query_params.get("client", ""))
-        return answer({"jobs": actions.listed(is_local), "preview": previewing, "downloads": models.progress()})
+        facts = {"jobs": actions.listed(is_local), "preview": previewing, "downloads": models.progress()}
+        return answer(facts | {"revision": actions.estimates.revision})
+
+    def setup(_: Request) -> Response:
+        remembered = actions.memory.recall_settings()
+        return answer(setup_facts(actions.folders, uploads.LARGEST_BYTES) | {"remembered": remembered})
 
     async def upload(request: Request) -> Response:
         try:
@@ -87,11 +89,13 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         return actions.save_preset(body["name"], controls_from(body["controls"]), bool(body.get("overwrite")))
 
     return [
-        Route("/api/setup", lambda _: answer(setup_facts(actions.folders, uploads.LARGEST_BYTES))),
+        Route("/api/setup", setup),
+        post("remember", lambda body: actions.memory.store_settings(body["settings"], body["output"])),
         Route("/api/status", status),
         Route("/api/upload", upload, methods=["POST"]),
-        Route("/api/models", lambda _: answer(models.listed())),
-        post("models/pull", lambda body: models.pull(body["name"])),
+        Route("/api/models", lambda request: answer(models.listed(find_gpu="gpu" in request.query_params))),
+        Route("/api/models/activities", lambda _: answer(models.activities())),
+        post("models/pull", lambda body: models.pull(body["name"], bool(body.get("wait", True)))),
         post("models/stop", lambda body: models.stop(body["name"])),
         Route("/api/prefilters", lambda _: answer({"files": list_prefilter_files(actions.folders)})),
         post("presets", save_preset),
@@ -104,6 +108,7 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         *list_view_routes(actions, views, planner),
         post("plan", planner.inspect),
         post("findings", planner.describe),
+        post("estimates", lambda body: {"estimates": planner.list_estimates(body["keys"])}),
         *list_queue_routes(actions, planner, is_local),
     ]
 
@@ -122,16 +127,17 @@ def list_queue_routes(actions: Actions, planner: Planner, is_local: bool) -> lis
         actions.act(body["number"], body["action"], is_local)
         return jobs()
 
-    def cancel_waiting(_: Body) -> Body:
+    def remove_all(state: str) -> Body:
         for entry in reversed(actions.queue.listed()):
-            if entry.state == "waiting":
+            if entry.state == state:
                 actions.queue.remove(entry.number)
         return jobs()
 
     return [
         post("restore", lambda body: Start(planner, body.get("earlier", "")).add(body["files"]) | jobs()),
         post("queue", add),
-        post("queue/cancel", cancel_waiting),
+        post("queue/cancel", lambda _: remove_all("waiting")),
+        post("queue/clear", lambda _: remove_all("done")),
         post("queue/{number:int}/{action}", act),
     ]
 
@@ -228,39 +234,3 @@ def send(path: Path, download_as: str | None = None) -> Response:
     """Return a file; an image sequence is a folder and cannot be sent."""
     name = download_as and re.sub("[\ud800-\udfff]", "_", download_as)  # bytes of a name that are not UTF-8
     return FileResponse(path, filename=name) if path.is_file() else Response(status_code=404)
-
-
-def refusal(headers: dict[bytes, bytes], is_local: bool) -> Response | None:
-    """Return the answer to a request that another site makes; None for one of the web UI itself."""
-    if is_local and not LOCAL_HOSTS.fullmatch(headers.get(b"host", b"")):  # against DNS rebinding
-        return answer({"error": "this web UI answers to localhost only; a proxy has to send that as Host"}, 400)
-    site, origin = headers.get(b"sec-fetch-site"), headers.get(b"origin")  # "null" is another origin too
-    is_crossed = site == b"cross-site" and headers.get(b"sec-fetch-mode") != b"navigate"
-    # a proxy may rewrite Host; a page of another site can set neither of the other two headers
-    hosts = headers.get(b"host"), headers.get(b"x-forwarded-host", b"").partition(b",")[0] or None
-    if is_crossed or (origin and site != b"same-origin" and origin.partition(b"://")[2] not in hosts):
-        text = "requests from other sites are refused; a proxy has to keep Host, or to set X-Forwarded-Host"
-        return answer({"error": text}, 403)
-    return None
-
-
-class SameOriginOnly:
-    """Refuse requests that pages of other sites make, and tell the browser to load nothing from outside."""
-
-    def __init__(self, app: Any, is_local: bool = False) -> None:
-        self.app, self.is_local = app, is_local
-
-    async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
-        if scope["type"] != "http":
-            await self.app(scope, receive, send)
-            return
-        if refused := refusal({name.lower(): value for name, value in scope["headers"]}, self.is_local):
-            await refused(scope, receive, send)
-            return
-
-        async def send_with_headers(message: Any) -> None:
-            if message["type"] == "http.response.start":
-                message["headers"] = [*message.get("headers", []), *HEADERS]
-            await send(message)
-
-        await self.app(scope, receive, send_with_headers)

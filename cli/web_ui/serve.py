@@ -1,27 +1,39 @@
 """Run the web UI: its socket, its folders, and the queue that works behind it."""
 
-import hashlib
+import logging
 import os
 import socket
 import tempfile
+import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
 
 import platformdirs
+from filelock import Timeout
 
 from cli.web_ui.actions import Actions
-from cli.web_ui.folders import Folders, list_own_folders, make_folders
+from cli.web_ui.entries import read_entries
+from cli.web_ui.estimates import Estimates
+from cli.web_ui.folders import LOOPBACK, Folders, create_folder, make_folders, make_personal_folders
+from cli.web_ui.memory import Memory
 from cli.web_ui.queue import Queue, is_locked
+from cli.web_ui.reports import Reports
+from cli.web_ui.takeover import queue_folder, take_over
 from cli.web_ui.uploads import remove_unneeded
 from cli.web_ui.views import Views
 from cli.web_ui.work import Work, carry_out
+from image_core.storage.locks import make_lock
 from osediff_video import OutputError
 
-LOOPBACK = ("127.0.0.1", "localhost", "::1")
 USUAL_PORT = 7860
 """Gradio applications use it too."""
+
+LONGEST_WAIT_S = 90.0
+"""For another web UI that is starting or stopping."""
+
+OF_CANCELLED_REQUESTS = ("timeout graceful shutdown exceeded", "returned without completing response")
 
 
 class RunsAlreadyError(OutputError):
@@ -43,29 +55,60 @@ def serve(
     """Serve the page until it is interrupted.
 
     folders: whose files may be read. Without any, the current folder, and on loopback the user's own too.
-    output: folder for results; None is the first of them. host: only this machine unless another address is given.
-    ready: called with the web UI's address. Raises OseDiffError, and ImportError without
-    the extra gui.
+    output: folder for results; None is the first of them, or without any on loopback the user's folder of videos.
+    host: only this machine unless another address is given.
+    ready: called with the web UI's address. Raises OseDiffError, and ImportError without the extra gui.
     """
-    places = make_folders(folders or (Path(),), output, cache_folder() / "uploads")
+    uploads = cache_folder() / "uploads"
     if not folders and host in LOOPBACK:
-        places = replace(places, own=list_own_folders())
+        places = make_personal_folders(output, uploads)
+    else:
+        places = make_folders(folders or (Path(),), output, uploads)
     note = queue_folder(places) / "address"
-    if is_locked(note.parent) and note.is_file():
-        raise RunsAlreadyError(note.read_text(encoding="utf-8"))
 
     import uvicorn
 
     from cli.web_ui.routes import build_app
 
-    with listening(host, port) as server, working(places, carry_out) as (actions, views):
+    with ExitStack() as running:
+        with starting(note):
+            server = running.enter_context(listening(host, port))
+            actions, views = running.enter_context(working(places, carry_out))
+            address = address_of(host, server.getsockname()[1])
+            note.write_text(address, encoding="utf-8")
+            running.callback(note.unlink, missing_ok=True)
         app = build_app(actions, views, is_local=host in LOOPBACK)
-        settings = uvicorn.Config(app, log_level="warning", timeout_graceful_shutdown=2)
-        address = address_of(host, server.getsockname()[1])
-        note.write_text(address, encoding="utf-8")
-        ready(address)
+        settings = uvicorn.Config(app, log_level="warning", timeout_graceful_shutdown=1)
+        logging.getLogger("uvicorn.error").addFilter(is_worth_logging)
         with suppress(KeyboardInterrupt):  # which the server raises again when it has ended in order
+            ready(address)
             uvicorn.Server(settings).run(sockets=[server])
+
+
+@contextmanager
+def starting(note: Path) -> Iterator[None]:
+    """Let one web UI start at a time, once its queue is free. Raises RunsAlreadyError or OutputError.
+
+    note: the file in which a running web UI keeps its address.
+    """
+    create_folder(note.parent)
+    deadline = time.monotonic() + LONGEST_WAIT_S
+    try:
+        with make_lock(note.parent.parent / "start.lock", LONGEST_WAIT_S):
+            while is_locked(note.parent) and time.monotonic() < deadline:
+                with suppress(FileNotFoundError):  # it is stopping
+                    raise RunsAlreadyError(note.read_text(encoding="utf-8"))
+                time.sleep(0.1)
+            yield
+    except Timeout:
+        raise OutputError("another web UI is starting and does not respond; stop it, and try again") from None
+    except OSError as error:
+        raise OutputError(f"the queue cannot be kept in {note.parent} ({error.strerror})") from error
+
+
+def is_worth_logging(record: logging.LogRecord) -> bool:
+    """Return False for uvicorn's complaints about cancelled requests: that is what Ctrl-C asks for."""
+    return not any(words in record.getMessage() for words in OF_CANCELLED_REQUESTS)
 
 
 def address_of(host: str, port: int) -> str:
@@ -101,17 +144,26 @@ def listening(host: str, port: int) -> Iterator[socket.socket]:
         yield server
 
 
-def queue_folder(folders: Folders) -> Path:
-    """Return where the queue of a page with these folders is kept."""
-    named = "\n".join(map(str, (*folders.roots, folders.output)))
-    key = hashlib.sha256(named.encode(errors="surrogateescape")).hexdigest()[:16]
-    return platformdirs.user_state_path("osediff", appauthor=False) / "page" / key
-
-
 @contextmanager
 def working(folders: Folders, work: Work) -> Iterator[tuple[Actions, Views]]:
     """Yield what answers the web UI, with the queue running; previews are removed at the end. Raises OutputError."""
     place = queue_folder(folders)
-    with tempfile.TemporaryDirectory(prefix="osediff-page-") as views, Queue(place, work) as queue:
+    create_folder(place)
+    take_over(folders, place)
+    if folders.is_personal:
+        folders = add_earlier_places(folders, place)
+    estimates = Estimates()
+    queue = Queue(place, Reports(place).wrap(estimates.wrap(work)))
+    estimates.corrected = lambda: queue.revise(estimates.estimate_seconds)
+    with tempfile.TemporaryDirectory(prefix="osediff-page-", ignore_cleanup_errors=True) as views, queue:
         remove_unneeded(folders.uploads, place.parent)
-        yield Actions(folders, queue), Views(folders, queue, Path(views))
+        yield Actions(folders, queue, estimates=estimates), Views(folders, queue, Path(views), estimates=estimates)
+
+
+def add_earlier_places(folders: Folders, place: Path) -> Folders:
+    """Return the folders with the sources and results of a queue, which other current folders have served."""
+    requests = [entry.request for entry in reversed(read_entries(place)) if not entry.is_damaged]
+    memory = Memory(place)
+    memory.store_outputs(request.restore_into for request in requests)
+    paths = [*memory.recall_outputs(), *(path for request in requests for path in (request.source, request.target))]
+    return replace(folders, earlier=frozenset(map(Path, paths)))

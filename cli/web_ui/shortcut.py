@@ -1,6 +1,7 @@
 """Put an icon on the desktop that opens the page, for people who use no terminal."""
 
 import os
+import re
 import shlex
 import sys
 from collections.abc import Sequence
@@ -38,7 +39,7 @@ def write_shortcut(words: Sequence[str], system: str = sys.platform, folder: Pat
     else:
         path, text = folder / "osediff-video.desktop", for_linux(words)
     try:
-        if path.exists() and path.read_bytes() != text.encode():
+        if path.exists() and not is_replaceable(path.read_bytes(), text):
             raise OutputError(f"{path}: already exists and does something else; remove it first")
         path.write_bytes(text.encode())
         with suppress(OSError):  # a share may have no permissions
@@ -46,6 +47,11 @@ def write_shortcut(words: Sequence[str], system: str = sys.platform, folder: Pat
     except OSError as error:
         raise OutputError(f"{path}: cannot be written: {error}") from error
     return path
+
+
+def is_replaceable(old: bytes, text: str) -> bool:
+    """Return whether a file is the wanted one, or an icon of the web UI with other folders or of another release."""
+    return old == text.encode() or bool(re.search(rb"osediff[-_]video.*\bgui\b.*--open", old))
 
 
 def for_linux(words: Sequence[str]) -> str:

@@ -50,7 +50,7 @@ def remove_unneeded(uploads: Path, queues: Path) -> None:
 
     uploads: holds a folder for each file. queues: holds a folder of requests for each page.
     """
-    records = [path.read_text(encoding="utf-8") for path in queues.glob("*/[0-9]*.json")]
+    records = [path.read_text(encoding="utf-8", errors="replace") for path in queues.glob("*/[0-9]*.json")]
     needed = "".join(record for record in records if '"state": "done"' not in record)
     for folder in uploads.iterdir():
         if folder.is_dir() and folder.name not in needed and time.time() - folder.stat().st_mtime > KEPT_S:

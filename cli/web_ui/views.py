@@ -17,10 +17,12 @@ from urllib.parse import quote
 from PIL import Image
 
 from cli.web_ui.actions import Controls, Looked, seconds
+from cli.web_ui.entries import Entry
+from cli.web_ui.estimates import Cost, Estimates
 from cli.web_ui.facts import estimate_of
 from cli.web_ui.folders import Folders
 from cli.web_ui.geometry import kept_part
-from cli.web_ui.queue import Entry, Queue, StoppedError
+from cli.web_ui.queue import Queue, StoppedError
 from osediff_video import (
     OseDiffError,
     Progress,
@@ -33,6 +35,7 @@ from osediff_video import (
     read_frame,
     still,
 )
+from osediff_video.model_labels import label_model
 
 MOST_VIEWS = 12
 LONGEST_PREVIEW_S = 10.0
@@ -61,6 +64,7 @@ class Views:
     folder: Path
     previews: dict[str, Running] = field(default_factory=dict)
     machine: threading.Lock = field(default_factory=threading.Lock)
+    estimates: Estimates = field(default_factory=Estimates)
 
     @contextmanager
     def new_view(self, kind: str = "clip") -> Iterator[Path]:
@@ -105,11 +109,16 @@ class Views:
             return {}
         finally:
             self.previews.pop(client, None)
+        if made.whole_s:
+            self.estimates.add_measurement(looked.request, Cost(made.whole_s, made.whole_bytes))
         pair = {
             "before": address(made.before),
             "after": address(made.after),
             "slowdown": float(task.video.slowdown),
             "model": looked.model.name,
+            "model_label": label_model(looked.model.name),
+            "seconds": made.whole_s,
+            "bytes": made.whole_bytes,
         }
         pair["label"] = label_source(looked, made.after)
         return pair | {"video": not task.is_image, "begins": start, "estimate": estimate_of(made)}
@@ -119,6 +128,7 @@ class Views:
         task = looked.task
         plan = looked.plan
         shown: dict[str, Any] = {"begins": at_s, "model": looked.model.name}
+        shown["model_label"] = label_model(looked.model.name)
         with self.new_view("frame") as folder:
             model = load_upscaler(str(task.model), task.options, any_factor=bool(task.video.effective_size))
             if isinstance(plan, VideoPlan):
@@ -141,12 +151,16 @@ class Views:
             return {"after": address(browser_clip(source, folder / "source.mp4", part)), "begins": float(start)}
 
     def progress(self, client: str) -> dict[str, Any] | None:
-        """Return how far the preview of a browser tab is; None before its first frame."""
-        progress = running.progress if (running := self.previews.get(client)) else None
-        if progress is None:
+        """Return what the preview of a browser tab is doing, and its finished share if that is known."""
+        running = self.previews.get(client)
+        if running is None:
             return None
-        total = max(progress.total or 0, progress.frames)
-        return {"text": f"Preview: frame {progress.frames} of {total}", "share": progress.frames / total}
+        progress = running.progress
+        if progress is None:
+            return {"text": "Preview: waiting for the previous one", "share": None}
+        total = max(progress.total or 0, progress.frames, 1)
+        doing = progress.activity or f"frame {progress.frames} of {total}"
+        return {"text": f"Preview: {doing}", "share": progress.frames / total}
 
     def stop_preview(self, client: str) -> None:
         """Stop the preview that a browser tab waits for, if there is one."""

@@ -7,7 +7,6 @@ from pathlib import Path
 
 import osediff_video
 from cli.units import clock, size_of
-from cli.web_ui.labels import MODEL_LABELS
 from cli.web_ui.request import NO_PRESET, Request
 from osediff_video import (
     MADE_EARLIER,
@@ -23,6 +22,7 @@ from osediff_video import (
     Upscaler,
     summarize,
 )
+from osediff_video.model_labels import label_model
 
 MODELS = ModelCache()
 """Of the queue, which releases it when nothing waits."""
@@ -35,6 +35,7 @@ class Outcome:
     ok: it was finished and verified. lines: the log. summary: the result in one line.
     span_s: time of its first frame in the source, and its length.
     target: where the result is, if an earlier one was renamed.
+    seconds: what the result took, if this run made all of it; else 0.
     """
 
     ok: bool
@@ -42,6 +43,7 @@ class Outcome:
     summary: str = ""
     span_s: tuple[float, ...] = ()
     target: Path | None = None
+    seconds: float = 0.0
 
 
 Work = Callable[[Request, Callable[[Progress], None]], Outcome]
@@ -114,7 +116,7 @@ def build_item(request: Request) -> RestoreItem:
 
 
 def carry_out_restore(request: Request, log: Log) -> Outcome:
-    """Plan and restore one file, and bring the report up to date. Raises OseDiffError."""
+    """Plan and restore one file. Raises OseDiffError."""
     restorer = create_restorer(request)
     item = restorer.plan(build_item(request), estimate=False, quick=True)
     outcome = Outcome(True, (), "finished earlier")
@@ -127,10 +129,9 @@ def carry_out_restore(request: Request, log: Log) -> Outcome:
         item = restorer.run(item)
     if item.state not in (MADE_NOW, MADE_EARLIER):
         return Outcome(False, (item.summary, *log.lines), item.summary)
-    restorer.write_page()
     lines = dict.fromkeys(filter(None, (item.summary, item.replaces, *outcome.lines, *item.notes)))
     span_s = outcome.span_s or (float(request.start or 0), item.duration_s)
-    return Outcome(True, tuple(lines), outcome.summary, span_s, item.target)
+    return Outcome(True, tuple(lines), outcome.summary, span_s, item.target, outcome.seconds)
 
 
 def describe_outcome(ended: osediff_video.Outcome, told: list[str]) -> Outcome:
@@ -143,21 +144,17 @@ def describe_outcome(ended: osediff_video.Outcome, told: list[str]) -> Outcome:
     size = size_on_disk(ended.task.target)
     if ended.state == MADE_EARLIER:
         return Outcome(True, lines, f"{size}, finished earlier")
-    made = f"{size}, {label_model(ended.task.model)}, took {clock(ended.seconds)}"
+    model = ended.task.model
+    made = f"{size}, {label_model(model if isinstance(model, str) else model.name)}, took {clock(ended.seconds)}"
     if not (ended.plan and ended.result):
-        return Outcome(True, (*lines, *ended.notes), f"{ended.size[1]}x{ended.size[0]}, {made}")
+        return Outcome(True, (*lines, *ended.notes), f"{ended.size[1]}x{ended.size[0]}, {made}", seconds=ended.seconds)
     plan = ended.plan
     summary = summarize(plan)
     damage = "; the source is damaged, see the log" * bool(ended.result.faults)
     first = math.ceil((plan.options.start_s or 0) * plan.info.frame_rate)
     span_s = float(first / plan.info.frame_rate), float(ended.result.frames / plan.encoder.rate)
-    return Outcome(True, (*lines, *ended.notes), f"{summary.output}, {summary.codec}, {made}{damage}", span_s)
-
-
-def label_model(model: str | Upscaler) -> str:
-    """Return a model as the list names it."""
-    name = model if isinstance(model, str) else model.name
-    return MODEL_LABELS.get(name, Path(name).name)
+    line = f"{summary.output}, {summary.codec}, {made}{damage}"
+    return Outcome(True, (*lines, *ended.notes), line, span_s, seconds=0.0 if ended.result.resumed else ended.seconds)
 
 
 def size_on_disk(path: Path) -> str:

@@ -58,6 +58,37 @@ def serving(films, home, slower_s=0.0, port=0):
             assert not (home / "outside").exists(), (home / "outside").read_text()
 
 
+def build_user_environment(home):
+    """Return the environment of a user with this home folder, whose browser only notes its address in `opened`."""
+    tools = home.parent / "tools"
+    tools.mkdir(exist_ok=True)
+    (tools / "xdg-open").write_text(f'#!/bin/sh\necho "$1" >> "{home.parent}/opened"\n')
+    (tools / "xdg-open").chmod(0o755)
+    inherited = {name: value for name, value in os.environ.items() if not name.startswith("XDG_")}
+    return inherited | {"HOME": str(home), "PYTHONPATH": str(ROOT), "PATH": f"{tools}:{os.environ['PATH']}"}
+
+
+def launch_gui(home, folder, *words):
+    """Start the command itself in a folder, with a terminal's process group."""
+    command = [sys.executable, "-m", "osediff_video", "gui", "--port", "0", *map(str, words)]
+    streams = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}
+    return subprocess.Popen(command, env=build_user_environment(home), cwd=folder, start_new_session=True, **streams)
+
+
+@contextmanager
+def running_gui(home, folder, *words):
+    """Give the address of the command, and end it with Ctrl-C, after which it has nothing more to say."""
+    with launch_gui(home, folder, *words) as process:
+        try:
+            line = process.stdout.readline()
+            assert " is ready" in line, line + process.stdout.read()
+            yield line.split()[0]
+        finally:
+            os.killpg(process.pid, signal.SIGINT)
+        lines = process.communicate(timeout=60)[0].splitlines()
+        assert (process.returncode, [line for line in lines if not line.startswith("note: ")]) == (0, [])
+
+
 @pytest.fixture(scope="module")
 def served(films, tmp_path_factory):
     with serving(films, tmp_path_factory.mktemp("home"), slower_s=0.05) as (address, _):
@@ -83,7 +114,7 @@ def looking(chromium, address, **settings):
     page.on("console", lambda message: failures.append(message.text) if is_failure(message) else None)
     page.on("dialog", lambda dialog: dialog.accept() if dialog.type == "confirm" else failures.append(dialog.message))
     page.goto(address)
-    shown_in(page.locator("#output-folder"), "Output folder")
+    shown_in(page.locator("#output-folder"), "Results go to")
     yield page
     foreign = [url for url in asked if not url.startswith((address, "data:", "blob:"))]
     assert not foreign and not failures
@@ -94,6 +125,7 @@ def looking(chromium, address, **settings):
 def page(chromium, served):
     with looking(chromium, served) as page:
         yield page
+        page.request.post(f"{served}/api/remember", data={"settings": {}, "output": ""})  # the next test starts afresh
 
 
 def button(page, name):

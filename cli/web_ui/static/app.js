@@ -1,5 +1,5 @@
-// The open files and what the buttons do with them. The server owns the queue; this tab remembers files and settings.
-import { $, Offline, api, clock, duration, say, size } from './common.js';
+// The open files and what the buttons do with them. The server owns the queue.
+import { $, Offline, api, clock, duration, say, showElapsed, size } from './common.js';
 import * as crop from './crop.js';
 import * as fileList from './files.js';
 import * as folders from './folders.js';
@@ -13,19 +13,18 @@ import * as summary from './summary.js';
 import * as timeline from './timeline.js';
 import * as uploads from './uploads.js';
 import * as viewer from './viewer.js';
+import * as workspace from './workspace.js';
 
 const POLL_MS = 1000, client = String(Math.random()).slice(2);
-const saved = JSON.parse(sessionStorage.getItem('workspace') ?? '{}');
-const files = saved.files ?? [];  // each {source, label, kind, name, start, end, trim, preview, settings}; without settings, it has the shared ones
-let file = files[saved.current], plan = null, result = null, busy = false, inspections = 0, shownKey = null, finished = null, step = '';
+const BUSY_POLL_MS = 400;
+const { files, getSettings } = workspace;
+let file = workspace.savedFile, plan = null, result = null, busy = false, inspections = 0, shownKey = null, finished = null, step = '';
 let drawing = false, general = null;  // the crop is being drawn; what the server says of the settings while no file is open
 let planning = false, playback = null;  // the plan is of earlier settings; the source as a video, while it is played
-let shared = saved.settings, output = saved.output ?? '';
+let isHint = false;  // the form is being changed by a hint
 
-/** The form may be ahead of these while a slider is dragged or a value is typed. */
-const getSettings = (one) => one.settings ?? shared;
 const controlsOf = (one) => ({
-  ...getSettings(one), folder: output, name: one.name ?? '', only_stretch: Boolean(one.trim), start: one.start, end: one.end,
+  ...getSettings(one), folder: workspace.getOutput(), name: one.name ?? '', only_stretch: Boolean(one.trim), start: one.start, end: one.end,
 });
 const requestOf = (one) => ({ source: one.source, controls: controlsOf(one), fixed: getSettings(one).fixed, automatic: true, client });
 /** A preview of another part or shape of the frame gives way to the source, on which the crop is drawn. */
@@ -41,7 +40,7 @@ function markFrame(one) {
 function complain(text) { say('notice', [$('notice').textContent, text].filter(Boolean).join('\n')); }
 
 function render() {
-  sessionStorage.setItem('workspace', JSON.stringify({ files, current: files.indexOf(file), settings: shared, output }));
+  workspace.save(file);
   const stale = Boolean(file?.preview) && file.preview.key !== keyOf(file, file.preview.compared);
   const valid = plan && !plan.refused;
   models.showChosen(Boolean(valid) && !busy, plan?.model);
@@ -53,7 +52,8 @@ function render() {
   $('preview').disabled = $('still').disabled = !valid || busy;
   renderFiles();
   $('own-settings').checked = Boolean(file?.settings);
-  $('output-folder').textContent = `Output folder: ${output || setup.output}`;
+  $('own-box').hidden = !file;
+  start.showDestination(files, workspace.getOutput() || setup.output, setup.home);
   renderViewer(stale);
 }
 
@@ -66,22 +66,11 @@ function renderFiles() {
 /** Show the plan of the current file, and what the start button makes of all. */
 function renderPlan() {
   const valid = plan && !plan.refused;
-  summary.show(valid ? plan : null, estimateOf(file), planning);
+  summary.show(valid ? plan : null, planning);
   summary.showHints(valid ? plan.hints ?? [] : []);
   $('plan').hidden = !file || Boolean(result);
   $('plan-text').textContent = valid ? `${plan.summary}; save as ${plan.place}` : plan?.refused ?? 'analyzing…';
-  start.show(files, files.some((one) => one.kind === 'sequence') ? 'the output folder' : 'the folder Restored', files.length === 1 && !valid);
-}
-
-/** Return the time and size of a file: as a current preview has measured them, else as planned. */
-function estimateOf(one) {
-  const made = one?.preview;
-  if (made && made.key === keyOf(one, made.compared)) {
-    const measured = (made.compared?.find(({ value }) => value === settings.read().model) ?? made).estimate;
-    if (measured) return measured;
-  }
-  const found = one && fileList.getFindings(one);
-  return found?.seconds === undefined ? null : `about ${duration(found.seconds)}, ${size(found.bytes)}`;
+  start.show(files, files.length === 1 && !valid);
 }
 
 /** Show the first that exists: a result, the playing source, a current preview, an outdated one, a frame of the source. */
@@ -116,7 +105,7 @@ function sourceOf(one) {
 
 function select(one) {
   if (one !== file) { [plan, drawing] = [null, false]; viewer.setZoom(0); }
-  if (one?.settings || file?.settings) settings.write(one?.settings ?? shared);
+  if (getSettings(one) !== getSettings(file)) settings.write(getSettings(one));
   [file, result] = [one, null];
   settings.controls.name.write(file?.name ?? '');
   return inspect();
@@ -124,7 +113,7 @@ function select(one) {
 
 function storeSettings() {
   if (file) file.name = settings.controls.name.read();
-  if (file?.settings) file.settings = settings.read(); else shared = settings.read();
+  workspace.storeSettings(file, isHint);
 }
 
 /** Plan the current file with the current settings; only the latest answer counts. changed: the user has changed them. */
@@ -160,11 +149,13 @@ async function work(text, task, stoppable = false) {
   $('stop').hidden = !stoppable;
   $('busy-text').textContent = text;
   $('busy-bar').removeAttribute('value');
+  showElapsed('busy-time', true);
   $('viewer').scrollIntoView({ block: 'nearest' });
   render();
   try { await task(); } catch (error) { complain(error.message); }
   busy = false;
   $('busy').hidden = true;
+  showElapsed('busy-time', false);
   render();
 }
 
@@ -185,7 +176,7 @@ function playSource() {
 
 function preview() {
   const one = file, key = keyOf(one), framing = framingOf(), { start } = one;
-  work('Loading the model', async () => {
+  work('Preview: planning', async () => {
     const made = await api('preview', requestOf(one));
     if (made.after) showPreview(one, { ...made, key, framing, start });
   }, true);
@@ -194,19 +185,24 @@ function preview() {
 /** Preview the selection with each model in turn. What is finished is shown even if a later one fails or is stopped. */
 function compareModels(chosen) {
   const one = file, key = keyOf(one, true), framing = framingOf(), request = requestOf(one), { start } = one, compared = [];
-  work('Loading the model', async () => {
+  work('Preview: planning', async () => {
     for (const [number, { value, label }] of chosen.entries()) {
       step = `${label} (${number + 1} of ${chosen.length}). `;
-      $('busy-text').textContent = step + 'Loading the model';
+      $('busy-text').textContent = step + 'Preview: planning';
       $('busy-bar').removeAttribute('value');
       const made = await api('preview', { ...request, controls: { ...request.controls, model: value } })
         .catch((error) => complain(error.message));
       if (made && !made.after) break;
-      if (made) compared.push({ ...made, value, model: label });
+      if (made) compared.push({ ...made, value, model: label, estimate: describeCost(made) });
     }
     step = '';
-    if (compared.length) showPreview(one, { ...compared[0], estimate: null, compared, key, framing, start });
+    if (compared.length) showPreview(one, { ...compared[0], compared, key, framing, start });
   }, true);
+}
+
+function describeCost({ seconds, bytes, estimate }) {
+  if (seconds === null) return estimate;
+  return [`about ${duration(seconds)}`, ...bytes ? [size(bytes)] : []].join(', ');
 }
 
 function showPreview(one, made) {
@@ -245,17 +241,21 @@ async function poll() {
     models.showProgress(status.downloads);
     if (status.preview && busy) {
       $('busy-text').textContent = step + status.preview.text;
-      if (status.preview.share) $('busy-bar').value = status.preview.share;
+      if (status.preview.share) $('busy-bar').value = status.preview.share; else $('busy-bar').removeAttribute('value');
     }
     // A finished job takes its file name, and a restart may have ended an error.
     const ended = new Set(done.filter((job) => finished && !finished.has(job.number)).map((job) => job.source));
     fileList.forget(ended);
-    if (!$('offline').hidden || (ended.has(file?.source) && !planning)) inspect(false); else if (ended.size) renderFiles();
+    await fileList.correctEstimates(status.revision);
+    if (!$('offline').hidden) fileList.forget(new Set(files.map((one) => one.source)));
+    if (!$('offline').hidden || (ended.has(file?.source) && !planning)) inspect(false);
+    else if (ended.size) renderFiles();
+    else start.refresh();
     if (!$('offline').hidden) live.forgetFrame();
     finished = new Set(done.map((job) => job.number));
     $('offline').hidden = true;
   } catch (error) { $('offline').hidden = !(error instanceof Offline); }
-  setTimeout(poll, POLL_MS);
+  setTimeout(poll, busy ? BUSY_POLL_MS : POLL_MS);
 }
 
 fileList.start({
@@ -265,7 +265,8 @@ fileList.start({
     select(one === file ? files[0] : file);
   },
   requestOf,
-  keyOf: (one) => JSON.stringify([keyOf(one), one.name, output]),
+  keyOf: (one) => JSON.stringify([keyOf(one), one.name, workspace.getOutput()]),
+  describeOwn: workspace.describeOwn,
   isBusy: () => planning || busy,
   found: renderPlan,
 });
@@ -274,8 +275,8 @@ $('path').placeholder = `or enter a file or folder in ${setup.folder}`;
 $('known-files').append(...setup.files.map((name) => new Option(name)));
 $('limit').textContent = setup.limit;
 say('notice', setup.preset_errors.join('\n'));
-settings.start(setup, shared, () => { storeSettings(); inspect(); });
-shared = settings.read();
+workspace.start(setup, () => { storeSettings(); inspect(); });
+settings.write(getSettings(file));
 for (const part of settings.controls.crop.parts) Object.assign(part, { oninput: () => crop.showTyped(), onchange: () => { result = null; } });
 presets.start(setup);
 await models.start(setup, compareModels, render);
@@ -291,8 +292,9 @@ summary.onHint((name, value) => {
     open(source, true, true).catch((error) => complain(error.message));
     return;
   }
-  file.settings ??= shared;  // a hint is about one file
+  isHint = true;
   settings.set(name, value);
+  isHint = false;
 });
 timeline.onPick(inspect);
 queue.onCompare(compare);
@@ -304,17 +306,22 @@ $('open-folder').onclick = () => folders.choose({
   accept: (path) => { say('notice'); return open(path); },
 });
 $('output-change').onclick = () => folders.choose({
-  title: 'Output folder', action: 'Use this folder', from: output || setup.output,
+  title: 'Output folder', action: 'Use this folder', from: workspace.getOutput() || setup.output, fallback: setup.folder,
   hint: 'To create a folder, add its name to the path. Jobs in the queue keep their folder.',
-  accept: async (path) => { output = (await api('output', { path })).path; inspect(); },
+  async accept(path) {
+    const chosen = (await api('output', { path })).path;
+    workspace.setOutput(chosen === setup.output ? '' : chosen);
+    inspect();
+  },
 });
 $('close-all').onclick = () => { files.length = 0; select(undefined); };
 $('own-settings').onchange = (event) => {
-  file.settings = event.target.checked ? shared : undefined;
-  settings.write(shared);
+  workspace.detach(file, event.target.checked);
+  settings.write(getSettings(file));
   inspect();
 };
 $('reset').onclick = () => {
+  if (file) file.hinted = undefined;
   settings.write(settings.listDefaults());
   storeSettings();
   inspect();

@@ -29,6 +29,19 @@ export function size(bytes) {
   return bytes >= 1e6 ? `${(bytes / 1e6).toFixed(1)} MB` : `${Math.max(1, Math.round(bytes / 1e3))} kB`;
 }
 
+const timers = new Map();
+
+/** Count the seconds of a wait in an element, so that it never looks like hanging. */
+export function showElapsed(id, isWaiting) {
+  if (isWaiting === timers.has(id)) return;
+  clearInterval(timers.get(id));
+  timers.delete(id);
+  $(id).textContent = '';
+  if (!isWaiting) return;
+  const started = performance.now();
+  timers.set(id, setInterval(() => { $(id).textContent = `${Math.round((performance.now() - started) / 1000)} s`; }, 1000));
+}
+
 /** Show a message, or clear it, and scroll to it: on a phone it may be off screen. */
 export function say(id, text = '') {
   $(id).textContent = text;
@@ -41,6 +54,7 @@ export class Offline extends Error {}
 export async function api(path, body) {
   const options = body ? { method: 'POST', body: JSON.stringify(body) } : {};
   const response = await fetch('api/' + path, options).catch(() => { throw new Offline('The server is not responding.'); });
+  if (response.status === 503) throw new Offline('The server has stopped.');
   const answer = await response.json().catch(() => ({ error: 'Internal error; see the terminal that runs osediff-video gui.' }));
   if (answer.error) throw new Error(answer.error);
   return answer;

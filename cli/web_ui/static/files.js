@@ -10,6 +10,7 @@ const inView = new Set();
 let app = null;
 let selected = null;
 let fetching = false;
+let revision = 0;  // of the server's estimates
 
 const observer = new IntersectionObserver((entries) => {
   for (const { target, isIntersecting } of entries) {
@@ -18,7 +19,7 @@ const observer = new IntersectionObserver((entries) => {
   fetchMissing();
 });
 
-/** callbacks: select(file), close(file), requestOf(file), keyOf(file), isBusy() and found(). */
+/** callbacks: select(file), close(file), requestOf(file), keyOf(file), describeOwn(file), isBusy() and found(). */
 export function start(callbacks) { app = callbacks; }
 
 /** Return the findings on a file under its present settings, or null. */
@@ -39,6 +40,15 @@ export function forget(sources) {
   for (const file of rows.keys()) {
     if (sources.has(file.source) && findings.has(file)) findings.get(file).outdated = true;
   }
+}
+
+/** Fetch the time and size of all files again if the server has measured something since. */
+export async function correctEstimates(latest) {
+  if (latest === revision) return;
+  const known = [...rows.keys()].map((file) => findings.get(file)).filter((found) => found?.estimate);
+  const { estimates } = await api('estimates', { keys: known.map((found) => found.estimate) });
+  for (const found of known) Object.assign(found, estimates[found.estimate]);
+  revision = latest;
 }
 
 export function show(files, current) {
@@ -86,7 +96,7 @@ function fillRow(file) {
   row.querySelector('.findings').textContent = found?.findings?.join(', ') ?? found?.summary ?? 'Analyzing…';
   row.querySelector('.earlier').textContent = { finished: 'Restored', other: 'Restored with other settings' }[found?.earlier] ?? '';
   row.querySelector('.tip').textContent = (found?.hints ?? []).filter((hint) => !hint.action.startsWith('Use ')).map((hint) => `${hint.action}?`).join(' ');
-  row.querySelector('.own').hidden = !file.settings;
+  row.querySelector('.own').textContent = app.describeOwn(file);
 }
 
 /** Return the selected file, then those in view. */

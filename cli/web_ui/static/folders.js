@@ -4,24 +4,28 @@ import { $, api, count, element, say } from './common.js';
 const dialog = $('folders');
 let turn = 0;
 
-/** accept: called with the path; the dialog stays open with the message if it throws. */
-export function choose({ title, hint, action, from, accept }) {
+/** fallback: shown if the folder `from` is gone. accept: called with the path; the dialog stays open with the message if it throws. */
+export function choose({ title, hint, action, from, fallback, accept }) {
   [$('folders-title').textContent, $('folders-hint').textContent, $('folders-accept').textContent] = [title, hint, action];
   $('folders-form').onsubmit = async (event) => {
     event.preventDefault();
     try { await accept($('folders-path').value); dialog.close(); } catch (error) { say('folders-error', error.message); }
   };
   dialog.showModal();
-  listFolder(from);
+  listFolder(from, fallback);
 }
 
-async function listFolder(path) {
+async function listFolder(path, fallback) {
   const own = ++turn;
   $('folders-path').value = path;
   $('folders-list').replaceChildren();
   $('folders-count').textContent = '';
   const folder = await api('folder', { path }).catch((error) => ({ error: error.message }));
   if (own !== turn) return;
+  if (folder.error && fallback) {
+    listFolder(fallback);
+    return;
+  }
   say('folders-error', folder.error);
   Object.assign($('folders-up'), { disabled: !folder.parent, onclick: () => listFolder(folder.parent) });
   if (folder.error) return;

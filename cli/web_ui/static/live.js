@@ -1,5 +1,5 @@
 // The live preview: one upscaled frame that follows the settings. Changes during a request lead to one more, not to many.
-import { $, api } from './common.js';
+import { $, api, showElapsed } from './common.js';
 
 let frame = null, running = false, changed = () => {};
 
@@ -16,6 +16,7 @@ export function forgetFrame() { frame = null; }
 export async function updateFrame(request, marks, waits) {
   const wanted = Boolean(request) && $('live').checked && !hasMarks(marks);
   $('updating').hidden = !wanted;
+  showElapsed('updating-time', wanted);
   if (!wanted || waits || running) return;
   running = true;
   frame = { ...await fetchFrame(request).catch((error) => ({ error: error.message })), ...marks };

@@ -5,14 +5,20 @@ const rows = new Map(), filled = new WeakMap();
 const OPEN = ['waiting', 'running', 'paused'];
 const ORDER = { failed: 0, running: 1, paused: 2, waiting: 2, done: 3 };
 let compare = () => {};
+let unfinished = new Set();
 
 export function onCompare(callback) { compare = callback; }
 
+/** Return whether the queue still has to finish a job. key: the `estimate` of a file's findings. */
+export const isUnfinished = (key) => unfinished.has(key);
+
 export function show(jobs) {
+  unfinished = new Set(jobs.filter((job) => OPEN.includes(job.state)).map((job) => job.estimate));
   const report = jobs.findLast((job) => job.report)?.report;
   Object.assign($('report'), { hidden: !report, href: report ?? '' });
   showCounts(jobs);
   $('cancel-waiting').hidden = jobs.filter((job) => job.state === 'waiting').length < 2;
+  $('clear-done').hidden = jobs.filter((job) => job.state === 'done').length < 2;
   const numbers = new Set(jobs.map((job) => job.number));
   for (const [number, row] of rows) {
     if (!numbers.has(number)) { row.remove(); rows.delete(number); }
@@ -35,7 +41,8 @@ function showCounts(jobs) {
   const seconds = known.reduce((total, job) => total + job.seconds, 0) * left.length / known.length;
   const parts = ['done', 'running', 'waiting', 'paused'].filter(countOf).map((state) => `${countOf(state)} ${state}`);
   $('queue-failed').textContent = countOf('failed') ? `${countOf('failed')} failed` : '';
-  $('queue-count').textContent = [...parts, ...known.length ? [`about ${duration(seconds)} left`] : []].join(', ');
+  $('queue-count').textContent = parts.join(', ');
+  $('queue-left').textContent = known.length ? `About ${duration(seconds)} left` : '';
 }
 
 function fill(row, job) {
@@ -45,7 +52,7 @@ function fill(row, job) {
   for (const name of ['state', 'name', 'detail']) set(part('.' + name), job[name]);
   set(part('.log'), [job.place, ...job.lines].join('\n'));
   const bar = part('progress');
-  bar.hidden = !open;
+  bar.hidden = !open || (job.state === 'waiting' && !job.share);
   bar.ariaLabel = 'Progress of ' + job.name;
   if (job.share === null && job.state === 'running') bar.removeAttribute('value'); else bar.value = job.share ?? 0;
   set(part('[value=resume]'), open ? 'Resume' : 'Retry');
@@ -58,11 +65,15 @@ function fill(row, job) {
   }
 }
 
-$('cancel-waiting').onclick = async () => {
-  if (!confirm('Cancel all waiting jobs and discard their finished frames?')) return;
+async function removeAll(route) {
   say('queue-error');
-  try { show((await api('queue/cancel', {})).jobs); } catch (error) { say('queue-error', error.message); }
+  try { show((await api(route, {})).jobs); } catch (error) { say('queue-error', error.message); }
+}
+
+$('cancel-waiting').onclick = () => {
+  if (confirm('Cancel all waiting jobs and discard their finished frames?')) removeAll('queue/cancel');
 };
+$('clear-done').onclick = () => removeAll('queue/clear');
 
 async function act(job, button, log) {
   const action = button.value;

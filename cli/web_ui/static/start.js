@@ -5,9 +5,15 @@ import * as queue from './queue.js';
 
 const MOST_CONFLICTS = 50;
 let queueing = false;
+let shown = { files: [], refused: false };
 
 /** Return the files that the button queues: all but those that need no work, such as 4K videos. */
 const listQueued = (files) => files.filter((file) => fileList.getFindings(file)?.state !== 'skipped');
+
+const hasFailed = (file) => fileList.getFindings(file)?.state === 'failed';
+
+/** Return whether the queue has a file with its present settings; it then shows the time left. */
+const isInQueue = (file) => queue.isUnfinished(fileList.getFindings(file)?.estimate);
 
 /** Return the count, time and size of one kind of file. Photographs that were not looked at count as the others do. */
 function sumKind(files, kind) {
@@ -20,36 +26,52 @@ function sumKind(files, kind) {
 }
 
 /** Return the lines above the button, the number of results, and whether the disk is too small. */
-function describeTotal(files, folder) {
-  const videos = sumKind(files, 'video');
-  const photos = sumKind(files, 'photo');
-  const known = files.map(fileList.getFindings).filter(Boolean);
+function describeTotal(files) {
+  const rest = files.filter((file) => !isInQueue(file));
+  const videos = sumKind(rest, 'video');
+  const photos = sumKind(rest, 'photo');
+  const known = rest.map(fileList.getFindings).filter(Boolean);
   const kinds = [videos.count && count(videos.count, 'video'), photos.count && count(photos.count, 'photograph')].filter(Boolean);
   const bytes = videos.bytes + photos.bytes;
   const free = known.findLast((found) => found.free_bytes !== undefined)?.free_bytes;
   const missing = fileList.listEstimated().filter((file) => !fileList.getFindings(file)).length;
   const cost = missing ? `Estimating time and disk space (${count(missing, 'file')} left)…`
-    : `About ${duration(videos.seconds + photos.seconds)} and ${size(bytes)}; ${size(free)} are free.`;
-  const failing = files.filter((file) => fileList.getFindings(file)?.state === 'failed');
+    : `Takes about ${duration(videos.seconds + photos.seconds)} and ${size(bytes)}; ${size(free)} are free.`;
+  const failing = rest.filter(hasFailed);
   const others = Object.entries({
+    'in the queue': files.filter(isInQueue),
     'cannot be restored': failing.length > 1 ? failing : [],
     'will be skipped': known.filter((found) => found.state === 'skipped'),
     'finished earlier': known.filter((found) => found.earlier === 'finished'),
     'restored earlier with other settings': known.filter((found) => found.earlier === 'other'),
   }).filter(([, found]) => found.length).map(([words, found]) => `${count(found.length, 'file')} ${words}.`);
   if (failing.length === 1) others.unshift(`${failing[0].label} cannot be restored.`);
-  const lines = kinds.length ? [`Makes ${kinds.join(' and ')} in ${folder}. The originals stay as they are.`, cost] : ['Nothing to make.'];
+  const lines = kinds.length ? [`Makes ${kinds.join(' and ')}; the originals stay.`, cost] : [];
   return { text: [...lines, ...others].join('\n'), made: videos.count + photos.count, isShort: bytes > free };
 }
 
-/** folder: where the results go. refused: the only file cannot be planned. */
-export function show(files, folder, refused) {
-  const { text, made, isShort } = describeTotal(files, folder);
-  $('total').textContent = isShort ? `${text}\nThe disk is too small.` : text;
+/** refused: the only file cannot be planned. */
+export function show(files, refused) {
+  shown = { files, refused };
+  const { text, made, isShort } = describeTotal(files);
+  const total = isShort ? `${text}\nThe disk is too small.` : text;
+  if ($('total').textContent !== total) $('total').textContent = total;
   $('total').classList.toggle('short', isShort);
   $('restore').textContent = made ? `Restore ${count(made, 'file')}` : 'Restore';
   $('restore').classList.toggle('primary', made > 0);
-  $('restore').disabled = !listQueued(files).length || refused || queueing;
+  $('restore').disabled = listQueued(files).every(hasFailed) || refused || queueing;
+}
+
+/** Show the total again: the queue or the estimates have changed. */
+export function refresh() { show(shown.files, shown.refused); }
+
+/** Say where the results go. home: the user's home folder, which is shortened. */
+export function showDestination(files, output, home) {
+  const separator = output.startsWith('/') ? '/' : '\\';
+  const isSequences = files.length > 0 && files.every((file) => file.kind === 'sequence');
+  const folder = isSequences ? output : `${output}${separator}Restored`;
+  const short = home && folder.startsWith(`${home}/`) ? `~${folder.slice(home.length)}` : folder;
+  $('output-folder').replaceChildren(Object.assign(element('span', 'Results go to '), { className: 'dim' }), short);
 }
 
 /** Return what the user wants done with earlier results, or '' to cancel. */
@@ -65,7 +87,8 @@ function ask(conflicts) {
 
 /** Queue the files with the settings that they have now. render: called when the button changes. */
 export async function restore(files, requestOf, render) {
-  const requests = listQueued(files).map((file) => ({ ...requestOf(file), seconds: fileList.getFindings(file)?.seconds }));
+  const requests = listQueued(files).map((file) => (
+    { ...requestOf(file), seconds: fileList.getFindings(file)?.seconds, failed: hasFailed(file) }));
   say('start-error');
   queueing = true;
   render();

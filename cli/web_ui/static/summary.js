@@ -1,4 +1,4 @@
-// What stands above the Preview button: formats, estimate, warnings; and the folded details above it.
+// What stands above the start button: formats, hints, warnings; and the folded details above it.
 import { $, element } from './common.js';
 import * as settings from './settings.js';
 
@@ -9,10 +9,10 @@ let shownHints = '';
 export function onHint(callback) { applyHint = callback; }
 
 /**
- * plan: the server's answer for the current file, or null. estimate: of an up-to-date preview, else of the plan.
+ * plan: the server's answer for the current file, or null.
  * planning: the settings have changed since that answer.
  */
-export function show(plan, estimate, planning) {
+export function show(plan, planning) {
   document.querySelector('aside').ariaBusy = $('copy').disabled = planning;
   settings.controls.name.field.placeholder = plan && !planning ? plan.name : '';
   for (const id of ['summary', 'details', 'command-box']) $(id).hidden = !plan;
@@ -24,8 +24,6 @@ export function show(plan, estimate, planning) {
   if (!plan) return;
   $('source-format').textContent = plan.source_format;
   $('output-format').textContent = planning ? 'Calculating…' : plan.output_format;
-  $('estimate').textContent = estimate ?? 'Calculating…';
-  $('estimate').classList.toggle('dim', !estimate);
   $('streams').replaceChildren(...plan.streams.flatMap(([name, text]) => [element('dt', name), element('dd', text)]));
   $('command').value = plan.command;
   $('suggestion').firstElementChild.textContent = plan.suggestion?.text ?? '';

@@ -1,10 +1,12 @@
-// Source and result in one place: wipe, side by side or a grid of models, zoom and pan, and videos played in sync.
+// Source and result in one place: wipe, side by side or a grid of models, zoom and pan, and full screen.
 import { $, clamp, clock, element } from './common.js';
+import * as playback from './playback.js';
 
 const view = $('view'), after = view.querySelector('.after'), before = view.querySelector('.before');
-const lead = after.querySelector('video'), follow = before.querySelector('video'), image = after.querySelector('img');
-const NEAR_S = 0.008, FAR_S = 0.12, PAN_PX = 60, GRID_PANES = 4;
-let shown = null, zoom = 0, split = 50, centre = [0.5, 0.5], frameRequest = 0, playing = false;
+const { lead } = playback;
+const follow = before.querySelector('video'), image = after.querySelector('img');
+const PAN_PX = 60, GRID_PANES = 4;
+let shown = null, zoom = 0, split = 50, centre = [0.5, 0.5];
 
 /**
  * Show a pair {before, after}, a single picture or video {after, label}, or nothing.
@@ -17,6 +19,7 @@ let shown = null, zoom = 0, split = 50, centre = [0.5, 0.5], frameRequest = 0, p
 export function show(media) {
   const wasComparing = Boolean(shown?.before) && !shown.keepsZoom;
   shown = media;
+  playback.reset(media);
   view.hidden = $('toolbar').hidden = !media;
   $('empty').hidden = Boolean(media);
   for (const video of view.querySelectorAll('video')) { video.removeAttribute('src'); video.load(); }
@@ -27,14 +30,14 @@ export function show(media) {
   view.classList.toggle('still', !media.video);
   view.classList.toggle('alone', !media.before || media.compared?.length >= GRID_PANES);
   view.querySelector('.tag.left').textContent = media.label ?? 'Source';
-  view.querySelector('.tag.right').textContent = media.model ? `Upscaled, ${media.model}` : 'Upscaled';
+  view.querySelector('.tag.right').textContent = media.model_label ? `Upscaled, ${media.model_label}` : 'Upscaled';
   $('transport').hidden = !media.video;
   $('layouts').hidden = $('save-frame').hidden = !media.before || Boolean(media.compared);
   if (media.video) {
     lead.src = media.after + (media.from ? `#t=${media.from}` : '');
     if (media.before) follow.src = media.before;
     lead.muted = $('audio').ariaPressed !== 'true';
-    play();
+    playback.play();
   } else {
     loadImage(image, media.after);
     if (media.before) loadImage(before.querySelector('img'), media.before);
@@ -58,7 +61,7 @@ function addPanes(media) {
   for (const [number, made] of media.compared.entries()) {
     const pane = number ? view.appendChild(Object.assign(element('div'), { className: 'pane other' })) : after;
     const picture = media.video ? { muted: true, playsInline: true, preload: 'auto', ariaLabel: made.model } : { alt: made.model };
-    if (number) pane.append(Object.assign(element(media.video ? 'video' : 'img'), picture, { src: made.after, onerror: fail }));
+    if (number) pane.append(Object.assign(element(media.video ? 'video' : 'img'), picture, { src: made.after, onerror: fail }), element('canvas'));
     const caption = Object.assign(element('div'), { className: 'caption' });
     const use = Object.assign(element('button', 'Use'), { type: 'button', ariaLabel: 'Use ' + made.model, onclick: () => media.use(made.value) });
     caption.append(element('strong', made.model), element('span', made.estimate), use);
@@ -66,8 +69,6 @@ function addPanes(media) {
     pane.append(caption);
   }
 }
-
-const followers = () => [...view.querySelectorAll(':is(.before, .other) video[src]')];
 
 /** Return the time in the source of the frame that is shown. */
 export const position = () => (shown.begins ?? 0) + (shown.video ? lead.currentTime / (shown.slowdown ?? 1) : 0);
@@ -112,46 +113,16 @@ export function setZoom(value) {
   place();
 }
 
-const wanted = (time = lead.currentTime) => time * (shown?.speed ?? 1) + (shown?.offset ?? 0);
-
-function play() {
-  playing = true;
-  $('play').textContent = 'Pause';
-  // A file that cannot be played is reported by its error event.
-  for (const video of [lead, ...followers()]) video.play().catch(() => {});
-  cancelAnimationFrame(frameRequest);
-  frameRequest = requestAnimationFrame(keepInSync);
-}
-
-function pause() {
-  playing = false;
-  $('play').textContent = 'Play';
-  for (const video of [lead, ...followers()]) video.pause();
-  seek(lead.currentTime);
-}
-
-function seek(time) {
-  lead.currentTime = time;
-  for (const video of followers()) video.currentTime = wanted(time);
-}
-
-/** The result leads. The others make up small differences by their speed, large ones by a jump, for which all wait. */
-function keepInSync() {
-  if (!playing || !shown?.video) return;
-  const waits = followers().some((video) => video.readyState < video.HAVE_FUTURE_DATA && !video.ended);
-  for (const video of followers()) {
-    const behind = wanted() - video.currentTime;
-    if (Math.abs(behind) > FAR_S && !video.seeking) video.currentTime = wanted();
-    const rate = (shown.speed ?? 1) * (Math.abs(behind) < NEAR_S ? 1 : behind > 0 ? 1.06 : 0.94);
-    video.playbackRate = waits && video.readyState >= video.HAVE_FUTURE_DATA ? 0 : Math.max(rate, 1 / 16);  // browsers refuse less
-    if (video.paused && !video.ended) video.play().catch(() => {});
-  }
-  lead.playbackRate = waits ? 0 : 1;
-  frameRequest = requestAnimationFrame(keepInSync);
+/** A phone's browser may not have full screen for an element; it then fills the window. */
+function setFullScreen(isFull) {
+  $('stage').classList.toggle('full', isFull);
+  $('full-screen').ariaPressed = isFull;
+  if (isFull) $('stage').requestFullscreen?.().catch(() => {});
+  else if (document.fullscreenElement) document.exitFullscreen();
 }
 
 function saveFrame() {
-  if (shown.video) pause();
+  if (shown.video) playback.pause();
   const canvas = document.createElement('canvas'), link = document.createElement('a');
   [canvas.width, canvas.height] = natural();
   canvas.getContext('2d').drawImage(shown.video ? lead : image, 0, 0, canvas.width, canvas.height);
@@ -193,6 +164,7 @@ view.addEventListener('keydown', (event) => {
   if (event.target.matches('button')) return;
   const step = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, -1], ArrowDown: [0, 1] }[event.key];
   if (event.key === ' ' && shown.video) $('play').click();
+  else if (event.key === 'f' && !event.ctrlKey && !event.metaKey) $('full-screen').click();
   else if (!step) return;
   else if (event.target === $('wipe')) setSplit(split + 2 * (step[0] - step[1]));
   else pan(-step[0] * PAN_PX, -step[1] * PAN_PX);
@@ -202,8 +174,9 @@ for (const button of $('zooms').children) button.onclick = () => setZoom(Number(
 for (const button of $('layouts').children) {
   button.onclick = () => { $('viewer').dataset.layout = button.value; press('layouts', button.value); place(); };
 }
-$('play').onclick = () => (playing ? pause() : play());
-$('seek').oninput = () => seek($('seek').value * (lead.duration || 0));
+$('full-screen').onclick = () => setFullScreen(!$('stage').matches('.full'));
+document.addEventListener('fullscreenchange', () => { if (!document.fullscreenElement) setFullScreen(false); });
+document.addEventListener('keydown', (event) => { if (event.key === 'Escape') setFullScreen(false); });
 $('audio').onclick = () => { lead.muted = !lead.muted; $('audio').ariaPressed = !lead.muted; };
 $('save-frame').onclick = saveFrame;
 lead.onloadeddata = () => {
@@ -212,7 +185,6 @@ lead.onloadeddata = () => {
   tracks?.forEach((track) => track.stop());
   Object.assign($('audio'), { disabled: silent, title: silent ? 'This video has no audio.' : '' });
 };
-lead.onended = () => { if (playing) { seek(0); play(); } };
 lead.ontimeupdate = () => {
   $('seek').value = lead.currentTime / lead.duration || 0;
   if (shown) $('position').textContent = clock(position());

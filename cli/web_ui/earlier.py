@@ -1,0 +1,56 @@
+"""Find what was made of a source before: in its output folder, or in one that the web UI had earlier."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
+
+from cli.web_ui.folders import Folders, is_present
+from cli.web_ui.request import Request
+from cli.web_ui.work import build_item, create_restorer
+from osediff_video import MADE_EARLIER, RestoreItem, Restorer, find_sources
+
+FOLDER = "Restored"
+
+
+class EarlierResults:
+    """Check the requests of one click, reading the records of each folder once.
+
+    outputs: the folders of results that earlier jobs had.
+    """
+
+    def __init__(self, folders: Folders, outputs: list[str]) -> None:
+        self.folders = folders
+        self.outputs = list(filter(is_present, map(Path, outputs)))
+        self.restorers: dict[tuple[str, str], Restorer] = {}
+
+    def check(self, request: Request) -> RestoreItem:
+        """Return a request's item as `Restorer.check` does. Raises ValueError."""
+        key = request.restore_into, request.settings_key
+        if key not in self.restorers:
+            self.restorers[key] = create_restorer(request)
+        return self.restorers[key].check(build_item(request))
+
+    def follow(self, request: Request) -> Request:
+        """Return the request with the place of its finished result, if that is in an earlier output folder.
+
+        Only the personal web UI looks there, and only while the user has chosen neither a folder nor a name.
+        """
+        is_default = request.output == self.folders.output and not request.is_named
+        if not (self.folders.is_personal and is_default):
+            return request
+        for moved in self._list_candidates(request):
+            if self.check(moved).state == MADE_EARLIER:
+                return request if self.check(request).state == MADE_EARLIER else moved
+        return request
+
+    def _list_candidates(self, request: Request) -> Iterator[Request]:
+        """Yield the request as it was in other output folders. Earlier releases used the current folder."""
+        source = Path(request.source)
+        usual = [folder / FOLDER for folder in (*source.parents, *self.folders.roots)]
+        for output in dict.fromkeys((*self.outputs, *usual)):
+            if output == Path(request.restore_into) or not is_present(output):
+                continue
+            root = output.parent if source.is_relative_to(output.parent) else self.folders.find_root(source)
+            target = find_sources(source, output, root=root)[0].target
+            if target and self.folders.serves(target.resolve()):
+                yield replace(request, restore_into=str(output), target=str(target))

@@ -1,0 +1,22 @@
+"""Read and write the small files in which the web UI keeps its state."""
+
+import json
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+
+def read_json(file: Path) -> dict[str, Any]:
+    """Return the object in a file; an empty one if the file is missing or damaged."""
+    with suppress(OSError, ValueError, RecursionError):
+        values = json.loads(file.read_text(encoding="utf-8"))
+        if isinstance(values, dict):
+            return values
+    return {}
+
+
+def write_json(file: Path, values: dict[str, Any]) -> None:
+    """Replace a file, whole or not at all. Raises OSError."""
+    part = file.with_suffix(".part")
+    part.write_text(json.dumps(values), encoding="utf-8")
+    part.replace(file)

@@ -1,0 +1,46 @@
+"""Remember the last settings and the earlier output folders of a web UI, beside its queue."""
+
+import threading
+from collections.abc import Iterable
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from cli.web_ui.json_files import read_json, write_json
+
+
+class Memory:
+    """Keep what is a convenience only: a file that is damaged or cannot be written stops nothing."""
+
+    def __init__(self, folder: Path) -> None:
+        self.file = folder / "memory.json"
+        self.lock = threading.Lock()
+
+    def recall_settings(self) -> dict[str, Any]:
+        """Return the controls that the user has changed as `settings`, and the chosen output folder as `output`."""
+        stored = read_json(self.file)
+        settings = stored.get("settings")
+        output = stored.get("output")
+        return {
+            "settings": settings if isinstance(settings, dict) else {},
+            "output": output if isinstance(output, str) else "",
+        }
+
+    def store_settings(self, settings: dict[str, Any], output: str) -> None:
+        self._store({"settings": settings, "output": output})
+
+    def recall_outputs(self) -> list[str]:
+        """Return the folders that hold earlier results, the latest first."""
+        stored = read_json(self.file).get("outputs")
+        return [one for one in stored if isinstance(one, str)] if isinstance(stored, list) else []
+
+    def store_outputs(self, folders: Iterable[str]) -> None:
+        """Add folders of results, so that these still count when their jobs are cleared from the queue."""
+        known = self.recall_outputs()
+        new = [folder for folder in dict.fromkeys(folders) if folder and folder not in known]
+        if new:
+            self._store({"outputs": [*new, *known]})
+
+    def _store(self, values: dict[str, Any]) -> None:
+        with self.lock, suppress(OSError):
+            write_json(self.file, read_json(self.file) | values)
