@@ -11,6 +11,7 @@ from image_core.images import ImageArray, factor_between
 from image_core.options import AsPublished, Engine, Precision, UpscaleOptions
 from image_core.remarks import add_prefix
 from image_core.upscalers.interface import Upscaler
+from osediff_video.api.errors import naming_arguments
 from osediff_video.api.loading import Backend, as_path, complete_options, load_for_job
 from osediff_video.chain import list_image_stages
 from osediff_video.output_format import output_size
@@ -59,6 +60,7 @@ def upscale_image(
     strict: bool = ...,
 ) -> Path: ...
 @check_arguments
+@naming_arguments(strict="strict=True")
 def upscale_image(
     source: ImageArray | AnyPath,
     target: AnyPath | None = None,

@@ -13,6 +13,7 @@ from image_core.images import ImageArray
 from image_core.options import Engine, Precision, UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import Upscaler
+from osediff_video.api.errors import naming_arguments
 from osediff_video.api.loading import Backend, as_path, complete_options, load_for_job
 from osediff_video.encoding import Encoding
 from osediff_video.job.begin import plan_run
@@ -37,6 +38,7 @@ MAX_FPS = 1000
 
 
 @check_arguments
+@naming_arguments()
 def upscale(
     source: AnyPath,
     target: AnyPath | None = None,
@@ -115,6 +117,7 @@ def upscale(
 
 
 @check_arguments
+@naming_arguments()
 def upscale_frames(
     frames: Iterable[ImageArray],
     *,
@@ -177,7 +180,7 @@ def upscale_frames(
 
     def results() -> Generator[ImageArray, None, None]:
         workers = upscaler.scheduler.running(height, width)
-        with workers, closing(pipeline.frames()) as numbered:
+        with naming_arguments(), workers, closing(pipeline.frames()) as numbered:
             for _, frame in numbered:
                 yield rgb_of(frame)
 

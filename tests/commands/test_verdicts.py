@@ -359,7 +359,7 @@ class Nearest(Upscaler):
 @pytest.mark.integration
 def test_a_users_upscaler_is_judged_by_its_attributes(job):
     model = Nearest(UpscaleOptions(2), Planner("cpu", 1), "nearest", "nearest 1")
-    with pytest.raises(CheckpointError, match="nearest does not support --temporal latent"):
+    with pytest.raises(CheckpointError, match=r"nearest does not support `VideoOptions.temporal` latent"):
         osediff_video.upscale("in.mkv", model=model, video=VideoOptions(temporal="latent"))
     assert sorted(path.name for path in job.iterdir()) == ["in.mkv", "in.png"]
     with pytest.raises(CheckpointError, match="nearest takes --strength from 0 to 1"):
