@@ -87,7 +87,7 @@ def image(sources: tuple[str, ...], output: Path | None, dry_run: bool, as_json:
     from osediff_video.workflow.batch.runner import Runner
 
     # the records know neither of these two options
-    records = Records() if settings.as_published or maps else UserRecords(resumes=several)
+    records = Records() if settings.as_published or maps else UserRecords()
     printer = PlanPrinter(as_json) if dry_run else ImagePrinter(as_json, is_alone=len(tasks) == 1)
     runner = Runner(models, printer, records=records, on_done=values["on_done"])
     try:

@@ -172,6 +172,8 @@ class ImagePrinter(Printer):
     def show_finished_image(self, task: Task) -> None:
         if self.as_json:
             print_json({"source": task.source, "target": task.target, "already_finished": True})
+        elif self.is_alone:
+            super().show_finished_image(task)
 
     def show_failure(self, task: Task, message: str) -> None:
         if self.as_json:
@@ -180,6 +182,8 @@ class ImagePrinter(Printer):
             say(f"Error: {message}")
 
     def show_summary(self, waiting: str = "") -> None:  # noqa: ARG002 - images never wait
+        if self.is_alone:
+            return
         total = self.done + self.skipped.total() + len(self.failed)
         if self.skipped[FINISHED]:
             say(f"{self.skipped[FINISHED]} of {total} images were finished by an earlier run")

@@ -53,17 +53,15 @@ class Records:
 class UserRecords(Records):
     """Remember results in the user's state folder, so that nothing is added to the output.
 
-    resumes: a finished image counts, and is not refused as an existing target.
     trusts_dates: an unrecorded image that is newer than its source is finished, as `watch` once left them.
     """
 
-    def __init__(self, resumes: bool = True, trusts_dates: bool = False) -> None:
-        self.resumes = resumes
+    def __init__(self, trusts_dates: bool = False) -> None:
         self.trusts_dates = trusts_dates
 
     def find(self, task: Task, load: Callable[[], Upscaler]) -> Earlier | None:
         target = task.target
-        if task.overwrite or not (self.resumes and task.is_image and target.is_file()):
+        if task.overwrite or not (task.is_image and target.is_file()):
             return super().find(task, load)
         if (recorded := find_made_image(task.source, target)) is not None:
             if recorded & set(hash_settings(task, load())):
