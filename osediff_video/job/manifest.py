@@ -50,6 +50,9 @@ ASKED = ("codec", "pix_fmt", "frames", "bitrate", "tv")
 DERIVED = ("width", "height", "sample_aspect_ratio", "color")
 """What follows from the source and other settings, by rules that a release may correct: a job keeps its own."""
 
+FRACTIONS = ("start_s", "end_s", "fps")
+"""Settings that are stored as text, or as a number where Python was given an int."""
+
 DEFAULTS: dict[str, Any] = json.loads(
     json.dumps(asdict(UpscaleOptions()) | asdict(VideoOptions()), default=str)  # as settings are stored
 )
@@ -92,6 +95,8 @@ class Manifest:
                 is_left = True  # releases up to 0.4.0 passed both
             if name in DERIVED:
                 is_left = name in now.usual
+            if name in FRACTIONS:
+                is_left = is_left or str(old) == str(new)
             if name == "tv":
                 is_left = name not in before  # `restore` asks for it, and goes on with the work of earlier releases
             if name == "stages" and all(one and one[-1][0] == "Interpolation" for one in (old, new)):

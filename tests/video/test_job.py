@@ -282,3 +282,12 @@ def test_a_stopped_rich_video_still_gets_everything(tmp_path):
     with av.open(str(target)) as container:
         assert len(container.streams) == 7 and len(container.chapters()) == 3
     assert len(read_times(target)) == 150
+
+
+@pytest.mark.parametrize(("begun", "resumed"), [(1, "1"), ("1", 1)])
+def test_a_whole_number_of_seconds_resumes_however_it_is_given(video, tmp_path, begun, resumed):
+    target = tmp_path / "out.mp4"
+    stopped_copy(video, target, 30, start_s=begun)
+    with pytest.raises(OutputError, match="start_s was 1, is 2"):
+        copy(video, target, start_s=2)
+    assert copy(video, target, start_s=resumed).resumed > 0
