@@ -16,7 +16,7 @@ GROUPS = {
         "upscale", "upscale_image", "upscale_frames", "load_upscaler", "probe", "preview", "still", "read_frame",
         "read_preset", "preset_names", "model_names", "unfinished_frames", "discard_unfinished", "summarize",
         "output_name", "browser_clip", "list_models", "pull_model", "estimate_damage", "option_specs", "chosen_model",
-        "preview_frame", "list_videos", "restore", "find_sources", "is_album",
+        "preview_frame", "list_videos", "restore", "find_sources", "is_album", "verify_model",
     ),
     "Models and settings": (
         "Upscaler", "UpscaleOptions", "AsPublished", "VideoOptions", "Encoding", "Preset", "OptionSpec", "ChosenModel",
@@ -26,7 +26,7 @@ GROUPS = {
     "Stages": ("Stage", "Format", "Frame"),
     "Results": (
         "Result", "Progress", "VideoPlan", "ImagePlan", "Preview", "Still", "Summary", "Damage", "ModelInfo",
-        "RestoreItem", "RestoreResult",
+        "Requirement", "ModelVerdict", "RestoreItem", "RestoreResult",
     ),
     "Errors": (
         "OseDiffError", "CheckpointError", "DownloadError", "ImageError", "MediaError", "ModelNotFoundError",

@@ -23,6 +23,8 @@ def list_models() -> None:
     for installed, title in ((True, "Installed"), (False, "To download with osediff-video models pull NAME")):
         write(title)
         for model in (one for one in infos if one.installed == installed):
+            if model.name in KNOWN and not installed:  # these come last, in gigabytes
+                continue
             if model.damage:
                 write(f"{model.name}: damaged. {model.damage}")
                 continue
@@ -35,11 +37,11 @@ def list_models() -> None:
             write(f"{faces.NAME + ':':19} {faces.CARD['download']}. {terms}")
             write(f"    {faces.CARD['summary']}")
         click.echo("\n" * installed, nl=False)
-    for name, known in KNOWN.items():
-        if name not in (model.name for model in infos):
-            terms = f"{known.licence}{'; needs torch' if is_small() else ''}"
-            write(f"{name + ':':19} {known.describe_size()}. {terms}")
-            write(f"    {known.summary}")
+    for model in infos:
+        if model.name in KNOWN and not model.installed:
+            terms = f"{model.licence}{'; needs torch' if model.unavailable else ''}"
+            write(f"{model.name + ':':19} {KNOWN[model.name].describe_size()}. {terms}")
+            write(f"    {model.description}")
     say("Speed is the frame rate on a CPU relative to realesr-general; ours are slower where they remove damage.")
     say(f"Models are kept in {models_folder()}")
     if is_small():
@@ -61,6 +63,9 @@ def show(name: str) -> None:
         return
     if name not in usable_names() and not Path(name).exists() and (known := KNOWN.get(name)):
         about = {"name": name, **known.card, "licence": known.licence, "download": known.describe_size()}
+        memory = f"{known.vram_gb:g} GB of GPU memory, {known.ram_gb:g} GB of RAM"
+        about["needs"] = f"torch, {memory}, {known.disk_bytes / 1e9:.1f} GB of disk space"
+        about["tested"] = "with seeded weights only, not with the published ones"
         for line in _lines(about | {"installed": "no"}, ""):
             write(line)
         return

@@ -45,6 +45,7 @@ def verify(
     """
     from image_core.models import faces
     from image_core.models.catalogue import installed
+    from osediff_video.workflow.model_check.verdict import verify_hashes
 
     refuse_unused_options(run)
     present = [*installed(), faces.NAME] if faces.is_installed() else installed()
@@ -70,21 +71,6 @@ def refuse_unused_options(run: bool) -> None:
     for name in RUN_OPTIONS:
         if not run and ctx.get_parameter_source(name) == ParameterSource.COMMANDLINE:
             raise click.UsageError(f"--{name} has no effect without --run; add that")
-
-
-def verify_hashes(name: str) -> str:
-    """Return a line that says what matched. Raises OseDiffError."""
-    from image_core.bundle import verify_bundle
-    from image_core.models import faces
-    from image_core.models.catalogue import find_model
-
-    if faces.is_named(name):
-        return f"{faces.verify_files()}: both files match their hashes"
-    bundle = find_model(name)
-    verify_bundle(bundle)
-    if not bundle.kind.is_folder:
-        return f"{name}: readable; a file from elsewhere brings no hash to compare it with"
-    return f"{bundle.path}: all {len(bundle.config.files)} files match their hashes"
 
 
 def should_run(name: str, is_named: bool) -> bool:

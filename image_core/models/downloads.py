@@ -6,6 +6,7 @@ The importers are imported late, since they need torch and the catalogue's model
 import shutil
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 
 import platformdirs
@@ -21,6 +22,8 @@ from image_core.models.published import BASE_GB, KNOWN, TAGGER, Known, refuse_op
 from image_core.models.sources import Download, amount
 
 REMOVE = "delete that folder, or choose another --output"
+
+Progress = Callable[[int, int], None]
 
 
 def downloads_folder() -> Path:
@@ -38,11 +41,13 @@ def pull(
     offline: bool = False,
     endpoint: str | None = None,
     report: Callable[[str], None] = lambda _: None,
+    progress: Progress | None = None,
 ) -> Bundle:
     """Load what the model `name` is made of and write the bundle `out`, in the precision of its sources.
 
     tagger: with RAM and DAPE, which are also added to an installed model. merge, prompts: as of `make_bundle`.
     offline, endpoint, report: as of `Fetcher`.
+    progress: gets the bytes so far and in all, without the tagger's. None shows a bar for each file.
     Raises ModelNotFoundError, OutputError, DownloadError, or CheckpointError for files of another kind than expected.
     """
     if name not in KNOWN:
@@ -57,7 +62,7 @@ def pull(
     fetcher = Fetcher(downloads_folder(), offline, endpoint, report)
     if bundle:
         return pull_tagger(name, bundle, fetcher)
-    return pull_new(name, out, fetcher, tagger, merge, prompts)
+    return pull_new(name, out, fetcher, tagger, merge, prompts, progress)
 
 
 def has_options(bundle: Bundle, merge: bool, prompts: Sequence[str]) -> bool:
@@ -67,29 +72,54 @@ def has_options(bundle: Bundle, merge: bool, prompts: Sequence[str]) -> bool:
     return set(prompts) <= set(bundle.config.prompts)
 
 
-def pull_new(name: str, out: Path, fetcher: Fetcher, tagger: bool, merge: bool, prompts: Sequence[str]) -> Bundle:
-    from image_core.models.importing import ModelFiles, check_small_file, import_files
-
+def pull_new(
+    name: str, out: Path, fetcher: Fetcher, tagger: bool, merge: bool, prompts: Sequence[str], progress: Progress | None
+) -> Bundle:
     known = KNOWN[name]
     base = find_base(name, fetcher.report)
     announce_model(name, out, fetcher, tagger, base)
+    has_base = base is not None
+
+    def fetch(download: Download, paths: Sequence[str] | None = None) -> Path:
+        return add_progress(fetcher, known, download, has_base, progress).fetch(download, paths)
+
     with keep_downloads(fetcher):
         smallest = next(iter(known.files.values()))
-        folder = fetcher.fetch(known.find_download(smallest), [smallest])
+        folder = fetch(known.find_download(smallest), [smallest])
+        # only now, so that the download starts without waiting for torch
+        from image_core.models.importing import ModelFiles, check_small_file, import_files
+
         files = ModelFiles(name, **{role: folder / path for role, path in known.files.items()})
         if known.base is None:
             check_small_file(files, None)
-            fetcher.fetch(known.download)
+            fetch(known.download)
         elif base is None:
             settings = [path for path in known.base.files if not path.endswith(".safetensors")]
-            check_small_file(files, fetcher.fetch(known.base, settings))
-            base = fetcher.fetch(known.base)
+            check_small_file(files, fetch(known.base, settings))
+            base = fetch(known.base)
         extras = fetch_tagger(fetcher) if tagger else {}
+        if progress:
+            progress(known.download_bytes, known.download_bytes)
         bundle = import_files(files, base, extras, out, merge=merge, prompts=prompts, half=known.half, link=True)
     remove_large_download(known, fetcher)
     if tagger:
         report_kept_tagger(fetcher)
     return bundle
+
+
+def add_progress(
+    fetcher: Fetcher, known: Known, download: Download, has_base: bool, progress: Progress | None
+) -> Fetcher:
+    """Return a fetcher that reports the bytes of one download as a part of the whole model's."""
+    if progress is None:
+        return fetcher
+    needed = known.downloads if has_base else known.all_downloads
+    before = count_present([other for other in needed if other is not download], fetcher)
+    if has_base:
+        before += round(BASE_GB * 1e9)
+    total = known.download_bytes
+    # the total is rounded, and reaching it means that the download is over
+    return replace(fetcher, progress=lambda done: progress(min(before + done, total - 1), total))
 
 
 def remove_large_download(known: Known, fetcher: Fetcher) -> None:
@@ -208,8 +238,20 @@ def announce_model(name: str, out: Path, fetcher: Fetcher, tagger: bool, base: P
 
 def count_missing(gigabytes: float, downloads: Sequence[Download], fetcher: Fetcher) -> int:
     """Estimate the bytes that are still to come of downloads with this total size."""
-    present = sum(fetcher.count_present(download, path) for download in downloads for path in download.files)
-    return max(0, round(gigabytes * 1e9) - present)
+    return max(0, round(gigabytes * 1e9) - count_present(downloads, fetcher))
+
+
+def count_present(downloads: Sequence[Download], fetcher: Fetcher) -> int:
+    return sum(fetcher.count_present(download, path) for download in downloads for path in download.files)
+
+
+def count_downloaded(known: Known) -> int:
+    """Return the bytes of a model that a pull would not download again. Reads no content."""
+    try:
+        present = count_present(known.all_downloads, Fetcher(downloads_folder()))
+    except OSError:  # a running pull has just renamed a file, or the folder cannot be read
+        return 0
+    return min(present, known.download_bytes)
 
 
 def check_room(needed: dict[Path, float]) -> None:

@@ -1,6 +1,7 @@
 """Download and find the models of `--faces`: a detector and a restorer. Neither upscales, so they are no bundle."""
 
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 
 from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
@@ -22,12 +23,15 @@ HASHES = {
     DETECTOR: "8f2383e4dd3cfbb4553ea8718107fc0423210dc964f9f4280604804ed2552fa4",
     RESTORER: "07404d446d62ca3d5ed38b1de09a947a1e77d46dbccec961a74d713a8f24ace0",
 }
+DOWNLOAD_BYTES = 291_000_000
+"""Rounded."""
+
 CARD = {
     "name": NAME,
     "summary": "Finds and restores faces, for --faces; can change a likeness.",
     "authors": "YuNet by Wei Wu, Hanyang Peng and Shiqi Yu; RestoreFormer by Zhouxia Wang et al.",
     "licence": "MIT (YuNet), Apache-2.0 (RestoreFormer)",
-    "download": "291 MB",
+    "download": f"{DOWNLOAD_BYTES / 1e6:.0f} MB",
 }
 
 
@@ -66,8 +70,15 @@ def find_face_models(name: str) -> tuple[Path, str]:
     return detector, name
 
 
-def pull_files(offline: bool = False, report: Callable[[str], None] = lambda _: None) -> Path:
-    """Download what is missing or damaged, and return the folder. Raises DownloadError."""
+def pull_files(
+    offline: bool = False,
+    report: Callable[[str], None] = lambda _: None,
+    progress: Callable[[int, int], None] | None = None,
+) -> Path:
+    """Download what is missing or damaged, and return the folder. Raises DownloadError.
+
+    progress: gets the bytes so far and in all. None shows a bar for each file.
+    """
     from image_core.models.hub import Fetcher  # the Hub's client is slow to import
     from image_core.models.sources import Download, Link
 
@@ -75,7 +86,14 @@ def pull_files(offline: bool = False, report: Callable[[str], None] = lambda _: 
     report(f"licence: {CARD['licence']}")
     by_hand = "download {missing} yourself into {folder} and repeat the command"
     download = Download(NAME, (), HASHES, by_hand, links={name: Link(url) for name, url in URLS.items()})
-    return Fetcher(get_folder().parent, offline, report=report).fetch(download)
+    fetcher = Fetcher(get_folder().parent, offline, report=report)
+    if progress is None:
+        return fetcher.fetch(download)
+    # the total is rounded, and reaching it means that the download is over
+    fetcher = replace(fetcher, progress=lambda done: progress(min(done, DOWNLOAD_BYTES - 1), DOWNLOAD_BYTES))
+    folder = fetcher.fetch(download)
+    progress(DOWNLOAD_BYTES, DOWNLOAD_BYTES)
+    return folder
 
 
 def verify_files() -> Path:

@@ -100,6 +100,8 @@ class Known:
     half: its large files are published in float16, and a pull stores them so.
     companion: holds those of its files that are published elsewhere.
     is_stored_as_is: the bundle holds its large files unchanged, so a pull links them.
+    scale: its default upscale factor.
+    vram_gb: the least GPU memory that it is planned for. ram_gb: its peak on a CPU, or what its plans assume.
     """
 
     summary: str
@@ -117,6 +119,23 @@ class Known:
     half: bool = True
     companion: Download | None = None
     is_stored_as_is: bool = False
+    scale: float = 4
+    vram_gb: float = 4
+    ram_gb: float = 6.5
+
+    @property
+    def download_bytes(self) -> int:
+        return round(self.gigabytes[0] * 1e9)
+
+    @property
+    def disk_bytes(self) -> int:
+        """Return the room that a pull takes until it removes the download."""
+        installed_gb = 0 if self.is_stored_as_is else self.installed_gb[0]
+        return self.download_bytes + round(installed_gb * 1e9)
+
+    @property
+    def all_downloads(self) -> list[Download]:
+        return [*self.downloads, self.base] if self.base else self.downloads
 
     @property
     def downloads(self) -> list[Download]:
@@ -150,6 +169,8 @@ ADCSR = Known(
     files={"decoder": "weight/pretrained/halfDecoder.ckpt", "weights": "weight/net_params_200.pkl"},
     gigabytes=(2.2, 2.2),
     installed_gb=(1.9, 1.9),
+    vram_gb=6,
+    ram_gb=4.6,
     title="AdcSR",
     author="Bin Chen et al.",
     page="https://huggingface.co/Guaishou74851/AdcSR",
@@ -176,6 +197,7 @@ PISA_SR = Known(
     files={"weights": "pisa_sr.pkl"},
     gigabytes=(2.613, 2.613),
     installed_gb=(2.0, 2.0),
+    ram_gb=6.2,
     title="PiSA-SR",
     author="Lingchen Sun et al.",
     page="https://github.com/csslc/PiSA-SR",
@@ -212,6 +234,9 @@ SEEDVR2_3B = Known(
     },
     gigabytes=(7.285, 7.285),
     installed_gb=(7.3, 7.3),
+    scale=2,
+    vram_gb=8,
+    ram_gb=8,
     title="SeedVR2-3B",
     author="Jianyi Wang et al., ByteDance Seed",
     page="https://github.com/ByteDance-Seed/SeedVR, in float16 from https://huggingface.co/numz/SeedVR2_comfyUI",
@@ -231,6 +256,7 @@ KNOWN: Mapping[str, Known] = {
         "The published OSEDiff for portraits; wants a GPU.",
         OSEDIFF["osediff_face.pkl"],
         {"weights": "osediff_face.pkl"},
+        scale=1,
     ),
     "adcsr": ADCSR,
     "pisa-sr": PISA_SR,

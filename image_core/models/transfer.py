@@ -90,6 +90,7 @@ def _write_body(reply: Any, transfer: Transfer, part: Path, progress: Callable[[
             if done > transfer.max_bytes:
                 break
             file.write(block)
+            file.flush()  # what is reported survives a process that is ended at once
             progress(done)
     if done > transfer.max_bytes:
         part.unlink()

@@ -11,7 +11,7 @@ from safetensors.torch import load_file
 from image_core.bundle import read_bundle, verify_bundle
 from image_core.models.downloads import pull
 from image_core.models.published import KNOWN
-from osediff_video import list_models
+from osediff_video import list_models, pull_model
 from tests.support import published_files
 from tests.support.published_files import DECODER, NETWORK
 from tests.support.recorded_calls import invoke
@@ -74,6 +74,16 @@ def test_authors_and_licences_are_shown_before_the_download(hub, models, name):
     assert name in [model.name for model in list_models() if model.installed]
     again = run("pull", name)
     assert "installed already" in again and f"models verify --run {name}" in again and "failed" not in again
+
+
+@pytest.mark.parametrize("name", ["sd21", "adcsr"])
+def test_python_pulls_with_one_rising_count_of_bytes(models, name):
+    steps = []
+    assert pull_model(name, lambda *step: steps.append(step)) == models / name
+    total = KNOWN[name].download_bytes
+    assert steps == sorted(set(steps)) and steps[-1] == (total, total) and len(steps) > 2
+    [model] = [model for model in list_models() if model.name == name]
+    assert model.installed and model.untested and model.scale == KNOWN[name].scale
 
 
 @pytest.mark.slow

@@ -15,6 +15,7 @@ from image_core.models.choice import choose_model
 from image_core.options import Engine, Precision
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.clips import Clip, ClipUpscaler
+from image_core.upscalers.interface import Upscaler
 from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.workflow.model_check.measures import list_problems, measure_result
 from osediff_video.workflow.model_check.picture import degrade_image, pan_image, read_original
@@ -61,8 +62,12 @@ def check_model(
     precision: Precision = "auto",
     engine: Engine = "auto",
     report: Callable[[str], None] = lambda _: None,
+    loaded: Callable[[], None] = lambda: None,
 ) -> ModelCheck:
-    """Upscale the test picture at the model's own scale, and judge the result. Every failure becomes a problem."""
+    """Upscale the test picture at the model's own scale, and judge the result. Every failure becomes a problem.
+
+    loaded: called between loading the model and running it.
+    """
     check = ModelCheck()
 
     def record(message: str) -> None:
@@ -70,7 +75,9 @@ def check_model(
         report(message)
 
     try:
-        run_model(check, name, device, precision, engine, record)
+        model = load_model(check, name, device, precision, engine, record)
+        loaded()
+        run_model(check, model)
     except NotFiniteError:
         check.problems.append("the result is not finite (NaN or infinity)")
     except OseDiffError as error:
@@ -81,10 +88,10 @@ def check_model(
     return check
 
 
-def run_model(
+def load_model(
     check: ModelCheck, name: str, device: str, precision: Precision, engine: Engine, report: Callable[[str], None]
-) -> None:
-    """Fill in the check step by step, so that it keeps what was found before an error."""
+) -> Upscaler:
+    """Load a model for its own scale, and note in the check where it runs."""
     started = time.perf_counter()
     loaded = load_upscaler(name, device=device, precision=precision, engine=engine, report=report)
     check.scale = scale = loaded.options.scale
@@ -95,7 +102,13 @@ def run_model(
     check.kernel = model.kernel
     check.provider = model.provider
     check.is_on_gpu = model.is_on_gpu
+    return model
 
+
+def run_model(check: ModelCheck, model: Upscaler) -> None:
+    """Fill in the check step by step, so that it keeps what was found before an error."""
+    scale = check.scale
+    assert scale is not None
     count = 1 + CLIP_LATENTS * model.planner.frames_per_latent if isinstance(model, ClipUpscaler) else 1
     originals = pan_image(read_original(), count)
     sources = [degrade_image(original, scale) for original in originals]
@@ -104,7 +117,7 @@ def run_model(
     results = upscale_in_tiles(model, sources, size) if isinstance(model, ClipUpscaler) else model(sources, size)
     check.run_s = round(time.perf_counter() - started, 3)
     check.frames = len(results)
-    check.peak_vram_bytes = peak_vram(check.device)
+    check.peak_vram_bytes = peak_vram(model.planner.device)
     for original, source, result in zip(originals, sources, results, strict=True):
         check.images = {"before": resize_bicubic(source, *size), "after": result, "original": original}
         check.measures = measure_result(original, source, result)
