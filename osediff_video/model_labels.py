@@ -9,6 +9,7 @@ NAMES_BY_LABEL = {
     "Faithful": ("auto-faithful", "lite-faithful", "lite-x2-faithful"),
     "Resize only": ("none",),
     "OSEDiff": ("sd21",),
+    "OSEDiff for portraits": ("sd21-face",),
     "AdcSR": ("adcsr",),
     "PiSA-SR": ("pisa-sr",),
     "SeedVR2": ("seedvr2",),

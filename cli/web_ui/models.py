@@ -1,65 +1,68 @@
-"""Describe the models for the web UI, and download those of the catalogue."""
+"""List the models for the web UI, and start and stop their downloads."""
 
+import threading
 from contextlib import suppress
-from dataclasses import dataclass, field
 from typing import Any
 
-from cli.units import size_of
 from cli.web_ui.folders import Folders
-from cli.web_ui.queue import StoppedError
-from cli.web_ui.wording import reworded
-from osediff_video import DownloadError, ModelInfo, OseDiffError, UpscaleOptions, chosen_model, list_models, pull_model
-
-FRAME_S = {
-    "lite-x2-small": 0.07, "lite-x2-fast": 0.07, "lite-x2": 0.10, "lite-x2-faithful": 0.10, "lite": 0.38,
-    "lite-faithful": 0.38, "best": 0.45, "realesr-general": 0.84,
-}  # fmt: skip
-"""Of whole jobs, as in the manual's table of times. A variant has the time of the model whose networks it shares."""
+from cli.web_ui.model_downloads import Download
+from cli.web_ui.model_rows import list_rows
+from osediff_video import DownloadError, ModelNotFoundError, OseDiffError, UpscaleOptions, chosen_model, list_models
 
 
-@dataclass
-class Download:
-    """Hold the state of a download that is under way."""
-
-    share: float = 0.0
-    stopped: bool = False
-
-
-@dataclass
 class Models:
-    """Download models for all browser tabs. A download goes on when its tab is closed."""
+    """Download models for all browser tabs."""
 
-    downloads: dict[str, Download] = field(default_factory=dict)
+    def __init__(self) -> None:
+        self._downloads: dict[str, Download] = {}  # the last of each model, which keeps its error
+        self._starting = threading.Lock()
 
-    def listed(self) -> dict[str, Any]:
-        return {"models": [model_facts(model) for model in list_models()]}
+    def listed(self, find_gpu: bool = False) -> dict[str, Any]:
+        """Return the rows of the list. find_gpu: as for `list_models`."""
+        rows = list_rows(list_models(find_gpu=find_gpu, with_faces=True))
+        errors = {name: download.error for name, download in list(self._downloads.items())}
+        return {"models": [row | {"failure": errors.get(row["name"], "")} for row in rows]}
 
-    def pull(self, name: str) -> dict[str, Any]:
-        """Download a model until it is installed or stopped, and return the new list. Raises OseDiffError."""
-        download = Download()
-        if self.downloads.setdefault(name, download) is not download:
-            raise DownloadError(f"{name}: is being downloaded already")
+    def pull(self, name: str, wait: bool = True) -> dict[str, Any]:
+        """Download a model unless it is installed, check it, and return the list. Raises OseDiffError.
 
-        def report(done: int, total: int) -> None:
-            download.share = min(1.0, done / total)
-            if download.stopped:
-                raise StoppedError
-
-        try:
-            pull_model(name, report)
-        except StoppedError:
-            pass
-        finally:
-            del self.downloads[name]
+        wait: return only when that has ended or was stopped.
+        """
+        refuse_unavailable(name)
+        with self._starting:
+            if name in self._list_running():
+                raise DownloadError(f"{name}: is being downloaded already")
+            download = Download(name)
+            self._downloads[name] = download
+        if wait:
+            download.wait()
+            if download.error:
+                raise DownloadError(download.error)
         return self.listed()
 
     def stop(self, name: str) -> None:
-        if download := self.downloads.get(name):
-            download.stopped = True
+        if download := self._downloads.get(name):
+            download.stop()
 
     def progress(self) -> dict[str, float]:
         """Return the finished share of each download."""
-        return {name: download.share for name, download in list(self.downloads.items())}
+        return {name: download.share for name, download in self._list_running().items()}
+
+    def activities(self) -> dict[str, Any]:
+        """Return what is being done for each model."""
+        return {"activities": {name: download.describe() for name, download in self._list_running().items()}}
+
+    def _list_running(self) -> dict[str, Download]:
+        return {name: download for name, download in list(self._downloads.items()) if download.is_running}
+
+
+def refuse_unavailable(name: str) -> None:
+    """Raise ModelNotFoundError for a name that is not in the list, or a model that cannot run here."""
+    models = {model.name: model for model in list_models(with_faces=True)}
+    if name not in models:
+        raise ModelNotFoundError(f"no model {name!r} is in the catalogue: expected one of {', '.join(models)}")
+    if reason := models[name].unavailable:
+        raise ModelNotFoundError(f"{name}: {reason[0].lower()}{reason[1:]}")
 
 
 def list_prefilter_files(folders: Folders) -> list[str]:
@@ -70,26 +73,3 @@ def list_prefilter_files(folders: Folders) -> list[str]:
             chosen_model(None, UpscaleOptions(prefilter=folders.model(path)))
             usable.append(path)
     return usable
-
-
-def describe_speed(model: ModelInfo) -> str:
-    """Return the speed of a job relative to Standard. The catalogue gives others relative to realesr-general."""
-    frame_s = FRAME_S.get(model.name) or (model.speed and FRAME_S["realesr-general"] / model.speed)
-    return f"{FRAME_S['lite-x2'] / frame_s:.2g}" if frame_s else ""
-
-
-def model_facts(model: ModelInfo) -> dict[str, Any]:
-    """Return one row of the list of models."""
-    if model.damage:
-        return {"name": model.name, "description": f"Damaged: {model.damage}", "state": "damaged"}
-    return {
-        "name": model.name,
-        "description": reworded(model.description),
-        "scale": f"{model.scale:g}x",
-        "size": size_of(model.bytes),
-        "licence": model.licence,
-        "speed": "" if model.speed is None else f"{model.speed:g}",
-        "job_speed": describe_speed(model),
-        "state": "unavailable" if model.unavailable else "installed" if model.installed else "absent",
-        "reason": model.unavailable or "",
-    }

@@ -5,7 +5,7 @@ import socket
 import struct
 import threading
 import time
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -29,6 +29,7 @@ class Hub:
     instead of its content. plain: answer as an ordinary server, without the Hub's headers. busy: a file's name -> the
     codes of the next answers. slow_s: a file's name -> how long an answer takes. named: a file's name -> None for a
     body without a length. resets: names of files, each once for a request whose connection is reset.
+    stall_after: a file's name -> bytes after which nothing more is sent until the client leaves, once.
     """
 
     root: Path
@@ -42,6 +43,7 @@ class Hub:
     slow_s: dict[str, float] = field(default_factory=dict)
     named: dict[str, int | None] = field(default_factory=dict)
     resets: list[str] = field(default_factory=list)
+    stall_after: dict[str, int] = field(default_factory=dict)
 
     def answer(self, handler: BaseHTTPRequestHandler, body: bool) -> None:
         expected = handler.headers.get("Range", "")
@@ -81,7 +83,12 @@ class Hub:
         else:
             handler.send_header("Content-Length", str(len(content) - start))
         handler.end_headers()
-        if body:
+        if body and path.name in self.stall_after:
+            handler.wfile.write(content[start:][: self.stall_after.pop(path.name)])
+            handler.close_connection = True
+            with suppress(OSError):
+                handler.connection.recv(1)
+        elif body:
             cut = self.cut_after.pop(path.name, None)
             handler.wfile.write(content[start:][:cut])
             handler.close_connection = cut is not None or handler.close_connection

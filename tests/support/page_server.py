@@ -28,10 +28,12 @@ SourceFileLoader.get_code = with_more_fields
 if "TEST_WITHOUT_TORCH" in os.environ:
     PathFinder.find_spec = without_torch
 
+import cli.web_ui.model_downloads  # noqa: E402
 import cli.web_ui.serve  # noqa: E402
 import cli.web_ui.uploads  # noqa: E402
 from cli.web_ui.work import carry_out  # noqa: E402
 from image_core.community import catalogue  # noqa: E402
+from tests.support.model_process import replace_published  # noqa: E402
 
 folder, outside, slower_s = Path(sys.argv[1]), Path(sys.argv[2]), float(sys.argv[3])
 
@@ -55,6 +57,8 @@ def slowly(request, progress):
 
 sys.addaudithook(note)
 catalogue.FILE = Path(os.environ.get("TEST_CATALOGUE", catalogue.FILE))
+replace_published()
 cli.web_ui.uploads.LARGEST_BYTES = 1_000_000
+cli.web_ui.model_downloads.COMMAND = [sys.executable, "-m", "tests.support.model_process", str(outside)]
 cli.web_ui.serve.carry_out = slowly
 cli.web_ui.serve.serve((folder,), port=int(sys.argv[4]), ready=functools.partial(print, flush=True))

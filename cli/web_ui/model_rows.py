@@ -1,0 +1,129 @@
+"""Word the list of models: one entry for each name on the screen, with its needs and the verdict of its check."""
+
+import re
+from typing import Any
+
+from cli.units import size_of
+from cli.web_ui.wording import reworded
+from osediff_video import ModelInfo, ModelVerdict, Requirement
+from osediff_video.model_labels import label_model
+
+FRAME_S = {
+    "lite-x2-small": 0.07, "lite-x2-fast": 0.07, "lite-x2": 0.10, "lite-x2-faithful": 0.10, "lite": 0.38,
+    "lite-faithful": 0.38, "best": 0.45, "realesr-general": 0.84,
+}  # fmt: skip
+"""Of whole jobs, as in the manual's table of times. A variant has the time of the model whose networks it shares."""
+
+FACES = "faces"
+FIRST = ("lite-x2-small", "auto", "best", "sd21", "adcsr", "pisa-sr", "seedvr2", "auto-faithful")
+
+VARIANTS = {
+    "auto-crisp": "bundled models only",
+    "lite-x2": "2x network",
+    "lite": "4x network",
+    "lite-x2-faithful": "2x network",
+    "lite-faithful": "4x network",
+}
+"""Names that have no entry, but that a preset may hold; and how each differs from the entry with its label."""
+
+STANDARD = "Most videos and images: removes noise, blur, halos and blocks."
+WITHOUT_FILES = {
+    "auto": STANDARD,
+    "auto-crisp": STANDARD,
+    "auto-faithful": "Film and archives: like Standard, but keeps grain and adds no sharpness.",
+    "none": "Resizes with Lanczos and restores nothing.",
+}
+
+BUNDLED_NAME = re.compile(r"(?<![\w-])lite(-x2)?(-faithful|-small)?(?![\w-])")
+RESOURCES = {"vram": "GPU memory", "ram": "RAM", "disk": "disk space"}
+UNTESTED = "Untested with its real weights."
+
+
+def list_rows(models: list[ModelInfo]) -> list[dict[str, Any]]:
+    """Return a row for every name, the main choices first. Those with a `variant` are not shown."""
+    automatic = [ModelInfo(name, description) for name, description in WITHOUT_FILES.items()]
+    ranks = {name: rank for rank, name in enumerate(FIRST)}
+    ordered = sorted([*models, *automatic], key=lambda model: ranks.get(model.name, len(FIRST)))
+    return [model_facts(model) for model in ordered]
+
+
+def list_choices(models: list[ModelInfo]) -> list[tuple[str, str]]:
+    """Return the label and the name of each entry that can run."""
+    rows = [row for row in list_rows(models) if row["state"] == "installed" and not row["variant"]]
+    return [(row["label"], row["name"]) for row in rows]
+
+
+def model_facts(model: ModelInfo) -> dict[str, Any]:
+    """Return one row of the list of models."""
+    names = {"name": model.name, "label": label_model(model.name), "variant": VARIANTS.get(model.name, "")}
+    if model.damage:
+        return names | {"variant": "", "description": f"Damaged: {model.damage}", "state": "damaged"}
+    return names | {
+        "description": relabel(reworded(model.description)),
+        "scale": f"{model.scale:g}x" if model.scale else "",
+        "size": size_of(model.bytes) if model.bytes else "",
+        "licence": model.licence,
+        "speed": "" if model.speed is None else f"{model.speed:g}",
+        "job_speed": describe_speed(model),
+        "state": name_state(model),
+        "reason": model.unavailable or "",
+        "is_upscaler": model.name != FACES,
+        "needs": list_needs(model),
+        "caution": UNTESTED if model.untested else "",
+        "downloaded": size_of(model.downloaded_bytes) if model.downloaded_bytes else "",
+        "verdict": describe_verdict(model.verdict) if model.verdict else None,
+    }
+
+
+def relabel(text: str) -> str:
+    """Return a text with labels in place of the names of bundled models."""
+    return BUNDLED_NAME.sub(lambda match: label_model(match[0]), text)
+
+
+def name_state(model: ModelInfo) -> str:
+    if model.unavailable:
+        return "unavailable"
+    return "installed" if model.installed else "absent"
+
+
+def describe_speed(model: ModelInfo) -> str:
+    """Return the speed of a job relative to Standard. The catalogue gives others relative to realesr-general."""
+    if model.name.startswith("auto") and model.name in WITHOUT_FILES:
+        return "1"
+    frame_s = FRAME_S.get(model.name) or (model.speed and FRAME_S["realesr-general"] / model.speed)
+    return f"{FRAME_S['lite-x2'] / frame_s:.2g}" if frame_s else ""
+
+
+def list_needs(model: ModelInfo) -> list[dict[str, Any]]:
+    """Return what a large model needs, each with what this machine has. `is_met` is None where that is unknown."""
+    if not model.requirements:
+        return []
+    has_torch = not model.unavailable
+    torch = {"needed": "torch", "found": "installed" if has_torch else "missing", "is_met": has_torch}
+    return [torch, *(describe_need(requirement, has_torch) for requirement in model.requirements)]
+
+
+def describe_need(requirement: Requirement, has_torch: bool) -> dict[str, Any]:
+    needed = f"{size_of(requirement.needed_bytes)} {RESOURCES[requirement.resource]}"
+    found_bytes = requirement.found_bytes
+    is_gpu = requirement.resource == "vram"
+    if is_gpu and not has_torch:
+        return {"needed": needed, "found": "unknown without torch", "is_met": None}
+    if found_bytes is None:
+        return {"needed": needed, "found": "looking for a GPU", "is_met": None}
+    if not is_gpu:
+        found = f"{size_of(found_bytes)} free"
+    elif found_bytes:
+        found = size_of(found_bytes)
+    else:
+        found = "no GPU, so minutes a frame"
+    return {"needed": needed, "found": found, "is_met": found_bytes >= requirement.needed_bytes}
+
+
+def describe_verdict(verdict: ModelVerdict) -> dict[str, Any]:
+    if verdict.problems:
+        return {"passed": False, "text": f"Failed its check: {'; '.join(verdict.problems)}."}
+    if verdict.run_s is None:
+        return {"passed": True, "text": "Passed its check: the files are intact."}
+    device = "GPU" if verdict.is_on_gpu else "CPU"
+    return {"passed": True, "text": f"Passed its check: a test picture took {verdict.run_s:.1f} s on the {device}."}

@@ -1,0 +1,125 @@
+// The Model field of the settings, and the text below it.
+import { $, element } from './common.js';
+import { setText, splitDescription } from './model_rows.js';
+import * as settings from './settings.js';
+
+const OSEDIFF = 'sd21';
+const MAIN = ['lite-x2-small', 'auto', 'best', OSEDIFF];
+const MORE = '';
+
+const about = element('span');
+const offer = element('span');
+const offerText = element('span');
+const offerButton = element('button');
+let models = [];
+let chosen;
+let showsAll = false;
+let shownEntries = '';
+
+/** reveal: called with the name of a model that has to be downloaded first. */
+export function start(reveal) {
+  const select = settings.controls.model.field;
+  select.addEventListener('change', (event) => {
+    const name = select.value;
+    const model = find(name);
+    const isMissing = MAIN.includes(name) && model && model.state !== 'installed';
+    if (name !== MORE && !isMissing) return;
+    event.stopImmediatePropagation();  // neither is a choice that the settings may take
+    select.value = settings.read().model;
+    if (isMissing) {
+      reveal(name);
+      return;
+    }
+    showsAll = true;
+    fillList();
+    if (navigator.userActivation?.isActive) select.showPicker?.();
+  });
+  offer.id = 'model-offer';
+  offerButton.type = 'button';
+  offerButton.onclick = () => reveal(OSEDIFF);
+  offer.append(offerText, ' ', offerButton);
+  $('model-about').replaceChildren(about, offer);
+}
+
+/** runs: the model that the plan takes, if there is a plan. activities: what is being downloaded, by name. */
+export function show(listed, runs, activities) {
+  models = listed;
+  chosen = settings.read().model;
+  fillList();
+  addPrefilters();
+  about.replaceChildren(...describeChosen(runs));
+  showOffer(activities[OSEDIFF]);
+}
+
+const find = (name) => models.find((model) => model.name === name);
+
+/** A variant has the label of another entry, so it says how it differs. */
+const nameOf = (model) => (model.variant ? `${model.label} (${model.variant})` : model.label);
+
+function labelEntry(model) {
+  if (model.state === 'absent') return `${model.label} (download ${model.size})`;
+  if (model.state === 'unavailable') return `${model.label} (needs torch)`;
+  if (model.state === 'damaged') return `${model.label} (damaged)`;
+  const { use } = splitDescription(model);
+  const isWellKnown = model.variant || model.is_file || model.label !== model.name;
+  return isWellKnown || !use ? nameOf(model) : `${use} (${model.label})`;
+}
+
+/** Show the main choices, and the others on request. What a preset names has an entry while it is chosen. */
+function fillList() {
+  const select = settings.controls.model.field;
+  const entryOf = (model) => [labelEntry(model), model.name];
+  const isOffered = (model) => model.state === 'installed' && model.is_upscaler && !model.variant;
+  const main = models.filter((model) => MAIN.includes(model.name)).map(entryOf);
+  const others = models.filter((model) => !MAIN.includes(model.name) && isOffered(model)).map(entryOf);
+  if (![...main, ...others].some(([, name]) => name === chosen)) {
+    main.push(find(chosen) ? entryOf(find(chosen)) : [chosen, chosen]);
+  }
+  if (!showsAll) main.push(['More models…', MORE]);
+  const entries = JSON.stringify([main, others]);
+  const isCurrent = entries === shownEntries && select.length === main.length + others.length;
+  if (isCurrent) return;  // replacing the entries would close an open list
+  shownEntries = entries;
+  const group = element('optgroup');
+  group.label = 'Other models';
+  group.hidden = !showsAll;
+  group.append(...others.map(([text, name]) => new Option(text, name)));
+  select.replaceChildren(...main.map(([text, name]) => new Option(text, name)), group);
+  select.value = chosen;
+}
+
+/** A model that only restores can also run before another, as soon as it is installed. */
+function addPrefilters() {
+  const { field } = settings.controls.prefilter;
+  for (const model of models) {
+    const canClean = model.scale === '1x' && model.state === 'installed' && model.is_upscaler;
+    const isListed = [...field.options].some((option) => option.value === model.name);
+    if (canClean && !isListed) field.append(new Option(model.label, model.name));
+  }
+}
+
+/** Return the parts of the text on the chosen model. */
+function describeChosen(runs) {
+  const model = find(chosen);
+  if (!model || model.is_file) return [];
+  const running = chosen === 'auto' && find(runs);
+  if (running && running.label !== model.label) {
+    const why = runs === OSEDIFF ? 'because it is installed and there is a GPU' : 'as the preset asks';
+    return [element('strong', model.label), ` – Runs ${running.label} for this file, ${why}. ${describe(running)}`];
+  }
+  return [element('strong', nameOf(model)), ` – ${describe(model)}`];
+}
+
+function describe(model) {
+  const terms = model.licence?.includes('non-commercial') ? `${model.licence}.` : '';
+  const failed = model.verdict?.passed === false ? 'It failed its check.' : '';
+  return [model.description, terms, model.caution, failed].filter(Boolean).join(' ');
+}
+
+function showOffer(activity) {
+  const model = find(OSEDIFF);
+  offer.hidden = !model || (model.state === 'installed' && !activity);
+  if (offer.hidden) return;
+  setText(offerText, activity ? `OSEDiff – ${activity.text}` : 'OSEDiff, a large model for GPUs, is not installed.');
+  setText(offerButton, activity ? 'Show' : 'Get OSEDiff');
+}
