@@ -7,36 +7,70 @@ from contextlib import contextmanager
 
 from cli.printing import has_terminal, printable, show_progress
 from cli.units import clock
+from image_core.activity import listening
 
 FIRST_DELAY_S = 2
-TERMINAL_INTERVAL_S = 1
+TERMINAL_INTERVAL_S = 0.5
 LOG_INTERVAL_S = 10
+TICK_S = 0.1
+
+
+class ActivityLine:
+    """Print the activity with the time since there was none. delay_s: a shorter wait prints nothing."""
+
+    def __init__(self, delay_s: float) -> None:
+        self.delay_s = delay_s
+        self.lock = threading.Lock()
+        self.activity = ""
+        self.started = 0.0
+        self.due = 0.0
+        self.is_shown = False
+
+    def set_activity(self, activity: str) -> None:
+        with self.lock:
+            if not self.activity:
+                self.started = time.monotonic()
+                self.due = self.started + self.delay_s
+            self.activity = activity
+            if self.is_shown and not activity:
+                self.is_shown = False
+                clear_activity()
+
+    def show_until(self, done: threading.Event) -> None:
+        while not done.wait(TICK_S):
+            with self.lock:
+                now = time.monotonic()
+                if self.activity and now >= self.due:
+                    show_progress(f"{printable(self.activity)} ({clock(now - self.started)})")
+                    self.is_shown = True
+                    self.due = now + get_interval_s()
+
+
+def get_interval_s() -> float:
+    return TERMINAL_INTERVAL_S if has_terminal() else LOG_INTERVAL_S
 
 
 @contextmanager
-def showing_activity(activity: str) -> Iterator[Callable[[str], None]]:
+def showing_activity(activity: str, delay_s: float | None = None) -> Iterator[Callable[[str], None]]:
     """Print the activity and the elapsed time at intervals, and yield the function that changes the activity."""
-    started = time.monotonic()
+    line = ActivityLine(delay_s or FIRST_DELAY_S)
+    line.set_activity(activity)
     done = threading.Event()
-
-    def set_activity(text: str) -> None:
-        nonlocal activity
-        activity = text
-
-    def show() -> None:
-        delay_s = FIRST_DELAY_S
-        while not done.wait(delay_s):
-            show_progress(f"{printable(activity)} ({clock(time.monotonic() - started)})")
-            delay_s = TERMINAL_INTERVAL_S if has_terminal() else LOG_INTERVAL_S
-
-    thread = threading.Thread(target=show, name="activity", daemon=True)
+    thread = threading.Thread(target=line.show_until, args=(done,), name="activity", daemon=True)
     thread.start()
     try:
-        yield set_activity
+        yield line.set_activity
     finally:
         done.set()
         thread.join()
-        clear_activity()
+        line.set_activity("")
+
+
+@contextmanager
+def showing_waits() -> Iterator[None]:
+    """Print what the library announces, where it takes long."""
+    with showing_activity("", get_interval_s()) as set_activity, listening(set_activity):
+        yield
 
 
 def clear_activity() -> None:

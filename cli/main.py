@@ -14,6 +14,7 @@ from typing import Any
 
 import click
 
+from cli.activity import showing_waits
 from cli.help import Group
 from cli.jobs.interrupt import one_interrupt
 from cli.printing import message_of, printable
@@ -52,6 +53,8 @@ COMMANDS = {name: summary for section in SECTIONS.values() for name, summary in 
 
 MODULES = {"still": "preview"}
 """Files that define a command beside their own."""
+
+SHOWING_WAITS = ("upscale", "image", "restore", "preview")
 
 
 class LazyGroup(Group):
@@ -137,6 +140,9 @@ def ran_out_of_memory(error: BaseException) -> bool:
 @click.version_option(package_name="osediff-video", message="%(version)s")
 def cli(debug: bool) -> None:
     """Upscale and restore low-quality videos and images."""
+    ctx = click.get_current_context()
+    if ctx.invoked_subcommand in SHOWING_WAITS:
+        ctx.with_resource(showing_waits())
     if not debug:
         import logging
         import os

@@ -127,7 +127,7 @@ def build_detail(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts 
     """Return the stages that choose anchor frames, run the model on them, and spread its detail over time."""
     source, size, options = plan.source_format, plan.upscaled_size, plan.options
     if isinstance(scenes.usual.upscaler, ClipUpscaler):  # it is steady by itself
-        return [Clips(scenes, source, size)]
+        return [Clips(scenes, source, size, plan.info.frame_count_estimate)]
     siting = None if sampling_of(plan.encoder.pix_fmt) == (1, 1) else plan.encoder.siting
     is_filtered = scenes.usual.upscaler.generative and options.temporal != "off"
     anchors = (LinkedAnchors if is_filtered else Anchors)(scenes, source, size, siting)

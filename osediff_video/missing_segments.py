@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from contextlib import closing
 
+from image_core.activity import announce, doing
 from image_core.errors import OutputError
 from image_core.upscalers.interface import Upscaler
 from osediff_video.chain import build_pipeline
@@ -15,6 +16,7 @@ from osediff_video.sources.bookmarks import Bookmarks
 
 MOST_ATTEMPTS = 3
 """How often segments are made before a disk that gives back something else is given up."""
+FIRST_FRAMES = "upscaling the first frames"
 
 
 def make_segments(plan: VideoPlan, upscaler: Upscaler, job: Job, report: Callable[[int], None]) -> None:
@@ -23,8 +25,22 @@ def make_segments(plan: VideoPlan, upscaler: Upscaler, job: Job, report: Callabl
     report: called with the number of frames encoded after those of finished segments. Raises OutputError where that
     is so time and again.
     """
+    has_begun = False
+
+    def report_frames(frames: int) -> None:
+        nonlocal has_begun
+        if not has_begun:
+            has_begun = True
+            announce("")
+        report(frames)
+
     for upgrade in job.notes:
         upscaler.report(f"note: {upgrade}")
+    with doing(FIRST_FRAMES):
+        fill_gaps(plan, upscaler, job, report_frames)
+
+
+def fill_gaps(plan: VideoPlan, upscaler: Upscaler, job: Job, report: Callable[[int], None]) -> None:
     length, first_pass, pipeline = plan.segment_frames, job.first_pass, build_pipeline(plan, upscaler, job)
     for _ in range(MOST_ATTEMPTS):
         for first, after in () if share_segments(pipeline, upscaler, job, report) else job.gaps():

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 
+from image_core.activity import doing
 from image_core.device.installation import require_torch
 from image_core.errors import OutputError
 from image_core.images import factor_between
@@ -154,6 +155,7 @@ def deciding_factor(plan: VideoPlan) -> float:
     return factor_between((plan.info.height, plan.info.width), plan.upscaled_size)
 
 
+@doing("analyzing the source")
 def plan_video(order: Order, *, room: bool = True, creates_folder: bool = False) -> VideoPlan:
     """Probe, choose and try everything. Raises MediaError or OutputError for what would fail later.
 

@@ -9,6 +9,7 @@ from contextvars import ContextVar
 from itertools import islice
 from typing import TypeVar
 
+from image_core.activity import ACTIVITY, get_activity
 from image_core.errors import MediaError
 
 S = TypeVar("S")
@@ -42,6 +43,7 @@ def prefetch(items: Iterable[T], depth: int, watch: Callable[[], None] = lambda:
     ready: queue.Queue[T | _End] = queue.Queue(depth)
     stopped = threading.Event()
     stops = (*_STOPS.get(), stopped)
+    activity = ACTIVITY.get()
 
     def put(item: T | _End) -> None:
         while not stopped.is_set():
@@ -53,6 +55,7 @@ def prefetch(items: Iterable[T], depth: int, watch: Callable[[], None] = lambda:
 
     def work() -> None:
         _STOPS.set(stops)
+        ACTIVITY.set(activity)
         iterator, error = iter(items), None
         try:
             for item in iterator:
@@ -141,3 +144,4 @@ def _next(ready: "queue.Queue[T]", watch: Callable[[], None]) -> T:
             return ready.get(timeout=1)
         except queue.Empty:
             watch()
+            get_activity().poll()

@@ -3,11 +3,11 @@
 import math
 import time
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import closing
+from contextlib import AbstractContextManager, closing, nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from image_core.callbacks import passing_errors
+from image_core.activity import announce, doing
 from image_core.upscalers.clips import ClipUpscaler
 from image_core.upscalers.integrated_gpu import move_to_faster_device
 from image_core.upscalers.interface import Upscaler
@@ -27,9 +27,10 @@ from osediff_video.job.resume import choose_job_model, report_clips, running_job
 from osediff_video.job.stopwatch import Stopwatch
 from osediff_video.media.verify import Verification
 from osediff_video.media.writing.stdout import write_pipe
-from osediff_video.missing_segments import make_segments
+from osediff_video.missing_segments import FIRST_FRAMES, make_segments
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import VideoPlan, deciding_factor
+from osediff_video.progress import Progress, ReportProgress, calling_back, reporting_activity
 from osediff_video.resolve.job import resolve_job
 from osediff_video.runner.pipeline import Numbered
 from osediff_video.stages.pace import InTime
@@ -39,68 +40,6 @@ from osediff_video.types import Faults, Frame
 
 DEFAULTS = VideoOptions()
 LONG_JOB_PIXELS = 2e8  # 20 seconds of a DVD
-LONGEST_START_S = 120
-
-
-@dataclass(frozen=True)
-class Progress:
-    """Describe the state of a running job, passed to `progress` after every frame.
-
-    frames: frames finished so far, with those of earlier runs.
-    total: estimated number of frames; None when the container does not say.
-    elapsed_s: seconds since this run began, without its pauses.
-    resumed: frames finished by earlier runs.
-    kept: frames in finished segments, which survive whatever happens.
-    startup_s: seconds that this run took for its first frame, which are left out of the rate; 0 where not measured.
-    estimated_bytes: expected size of the output; None until enough of it is encoded.
-    final_pass: with a bitrate or for a GIF, the number of the pass that encodes all finished frames; 0 before.
-    encoded: frames that this pass has encoded.
-    planned_s: seconds that a plan has estimated for this run; 0 without one.
-    written: frames of an image sequence that are written as files, which follows the upscaling of all; 0 before.
-    writing_s: seconds that those have taken.
-    activity: a few words on what is going on while `frames` does not advance, such as "clip 1 of 4: encoding";
-        empty in the report of a finished frame.
-    """
-
-    frames: int
-    total: int | None
-    elapsed_s: float
-    resumed: int = 0
-    kept: int = 0
-    startup_s: float = 0.0
-    estimated_bytes: int | None = None
-    final_pass: int = 0
-    encoded: int = 0
-    planned_s: float = 0.0
-    written: int = 0
-    writing_s: float = 0.0
-    activity: str = ""
-
-    @property
-    def is_starting(self) -> bool:
-        """Return whether the rate is not reliable yet: parallel workers deliver their frames in bursts."""
-        return self.elapsed_s - self.startup_s < min(3 * self.startup_s, LONGEST_START_S)
-
-    @property
-    def fps(self) -> float:
-        """Return the speed of this run in fps."""
-        made = max(0, self.frames - self.resumed)  # damaged segments of an earlier run are made again
-        if made and self.startup_s and not self.is_starting:
-            return (made - 1) / (self.elapsed_s - self.startup_s)
-        return made / self.elapsed_s if self.elapsed_s else 0.0
-
-    @property
-    def eta_s(self) -> float | None:
-        """Return the estimated seconds to the end, or None while the total or the rate is unknown."""
-        if self.written:
-            return (self.frames - self.written) * self.writing_s / self.written
-        left = None if self.total is None else max(0, self.total - self.frames)
-        if self.is_starting and self.planned_s > self.elapsed_s:
-            share = 1.0 if left is None else left / max(1, left + self.frames - self.resumed)
-            return min(self.planned_s - self.elapsed_s, share * self.planned_s)
-        if left is None or self.is_starting or self.final_pass or not self.fps:
-            return None
-        return left / self.fps
 
 
 @dataclass(frozen=True)
@@ -176,16 +115,17 @@ def upscale_planned(
     if finished is not None:
         return earlier_result(plan, finished, build_manifest(plan, upscaler))
     if is_long(plan):
-        upscaler = move_to_faster_device(upscaler)
+        with doing("choosing the device"):
+            upscaler = move_to_faster_device(upscaler)
     planned(plan)
     if isinstance(upscaler, ClipUpscaler):
         report_clip_time(plan, upscaler)
-    with staying_awake(upscaler.report), passing_errors(progress) as report:
+    with staying_awake(upscaler.report), calling_back(progress) as report:
         return run_pipe(plan, upscaler, report) if plan.is_piped else run_job(plan, upscaler, report, keep)
 
 
 def report_clip_time(plan: VideoPlan, model: Upscaler) -> None:
-    """Report the time of a job on a CPU, whose progress is silent until the first clip is finished."""
+    """Report the time of a job on a CPU, whose rate is unknown until the first clip is finished."""
     megapixels = (plan.info.frame_count_estimate or 0) * math.prod(plan.upscaled_size) / 1e6
     if minutes := model.minutes_per_megapixel * megapixels:
         amount = f"{minutes / 60:.0f} hours" if minutes >= 120 else f"{math.ceil(minutes)} min"
@@ -217,21 +157,33 @@ def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], 
     ):
         resumed = count(job.segments)
         forecast = start_forecast(plan, upscaler)
+        total = plan.output_frames(job.first_pass.frames if job.first_pass else plan.info.frame_count_estimate)
         startup_s = 0.0
 
         def report(frames: int) -> None:
             nonlocal startup_s
             kept = count(job.segments)
-            total = plan.output_frames(job.first_pass.frames if job.first_pass else plan.info.frame_count_estimate)
             size = forecast.whole_bytes(job.segments, total)
             elapsed_s = watch.read()
             if not isinstance(upscaler, ClipUpscaler):  # whose first frame comes with a whole clip
                 startup_s = startup_s or elapsed_s
-            with watch.may_pause():
-                progress(Progress(kept + frames, total, elapsed_s, resumed, kept, startup_s, size))
+            pass_on(Progress(kept + frames, total, elapsed_s, resumed, kept, startup_s, size))
 
-        make_segments(plan, upscaler, job, report)
+        with reporting_frames(upscaler, watch, progress, Progress(resumed, total, 0.0, resumed, resumed)) as pass_on:
+            make_segments(plan, upscaler, job, report)
         return job_result(plan, job, resumed, time.monotonic() - watch.read(), progress, keep)
+
+
+def reporting_frames(
+    upscaler: Upscaler, watch: Stopwatch, progress: ReportProgress, start: Progress
+) -> AbstractContextManager[ReportProgress]:
+    """Return a context that yields what to call after each frame. A model that reads clips reports in between too."""
+
+    def report(state: Progress) -> None:
+        with watch.may_pause():
+            progress(state)
+
+    return reporting_activity(report, start) if isinstance(upscaler, ClipUpscaler) else nullcontext(report)
 
 
 def start_forecast(plan: VideoPlan, upscaler: Upscaler) -> SizeForecast:
@@ -250,6 +202,7 @@ def job_result(
     before_s = time.monotonic() - started
 
     def report(number: int, done: int) -> None:
+        announce("")
         final_s = watch.read()
         if plan.suffix:
             state = Progress(frames, frames, before_s + final_s, resumed, frames, final_pass=number, encoded=done)
@@ -266,20 +219,27 @@ def job_result(
 
 def run_pipe(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None]) -> Result:
     """Write straight to standard output: nothing to resume, nothing to verify."""
+    total = plan.output_frames(plan.info.frame_count_estimate)
 
     def reported(frames: Iterable[Numbered]) -> Iterator[Frame]:
         for done, (_, frame) in enumerate(frames, 1):
+            if done == 1:
+                announce("")
             yield replace(frame, pts=done - 1, duration=1) if plan.options.pipe_format == "y4m" else frame
             if pace:
                 pace.clock.written(done - 1)
-            with watch.may_pause():
-                progress(Progress(done, plan.output_frames(plan.info.frame_count_estimate), watch.read()))
+            pass_on(Progress(done, total, watch.read()))
 
     with upscaler.scheduler.running(*plan.upscaled_size):
         report_clips(plan, upscaler)
         pipeline = build_pipeline(plan, upscaler)
         pace = pipeline.pace
-        with Stopwatch() as watch, closing(pipeline.frames(for_encoder=True)) as results:
+        with (
+            Stopwatch() as watch,
+            reporting_frames(upscaler, watch, progress, Progress(0, total, 0.0)) as pass_on,
+            doing(FIRST_FRAMES),
+            closing(pipeline.frames(for_encoder=True)) as results,
+        ):
             waited = pace.clock.waited if pace else None
             frames = write_pipe(reported(results), plan.encoder, plan.options.pipe_format, waited)
     in_time = pace.report() if pace else None

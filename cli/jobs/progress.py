@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from cli.activity import clear_activity
 from cli.jobs.headline import bytes_of, hints, size_warning
-from cli.printing import has_terminal, printable, show_progress, write_stderr
+from cli.printing import has_terminal, printable, show_progress
 from cli.units import clock, format_count, size_of
 from cli.verbosity import create_reporter
 from image_core.remarks import Remark, add_prefix
@@ -43,9 +44,9 @@ class ImageProgress:
         show_progress(f"{printable(self.source.name)}: {progress.frames}%, about {clock(progress.eta_s)} left")
 
     def end(self) -> None:
-        """Leave the line, so that what follows begins a new one."""
-        if self.shown and has_terminal():
-            write_stderr("\n")
+        """Erase the line, which is out of date."""
+        if self.shown:
+            clear_activity()
 
 
 class VideoPrinter(Listener):
@@ -59,6 +60,7 @@ class VideoPrinter(Listener):
         self.reported: tuple[str, ...] = ()
         self.output, self.has_warned = "", False
         self.report = create_reporter()
+        self.started = time.monotonic()
 
     def show_size(self, planned: Outcome) -> None:
         """Print the warning about an output above 4K, once."""
@@ -108,6 +110,8 @@ class VideoPrinter(Listener):
 
     def progress_line(self, progress: "Progress") -> str:
         eta = f", {clock(progress.eta_s)} left" if progress.eta_s is not None else ""
+        if progress.activity:
+            return f"{printable(self.source.name)}: {self.describe_activity(progress)}{eta}"
         if progress.written:
             count = f"{progress.written} of {progress.frames} ({progress.written / progress.frames:.0%})"
             return f"{printable(self.source.name)}: writing frame {count}{eta}"
@@ -119,6 +123,12 @@ class VideoPrinter(Listener):
         size = f", file ~{size_of(progress.estimated_bytes)}" if progress.estimated_bytes else ""
         rate = f"{progress.fps:.2f} fps{eta}{size}, RAM {size_of(self.measure_memory())}"
         return f"{printable(self.source.name)}: frame {progress.frames}{total}, {rate}"
+
+    def describe_activity(self, progress: "Progress") -> str:
+        """Return the activity with a clock, which moves while the numbers do not."""
+        activity = progress.activity.replace(": ", ", ")  # a long line is cut at its last colon
+        total = f" of {max(progress.total, progress.frames)}" if progress.total else ""
+        return f"frame {progress.frames}{total}, {activity}, {clock(time.monotonic() - self.started)} so far"
 
     def measure_memory(self) -> int:
         """Return the bytes of RAM of this process and its workers."""
@@ -180,13 +190,16 @@ class VideoPrinter(Listener):
         self.report(message)
 
     def end(self) -> None:
-        if self.last and has_terminal():
-            write_stderr("\n")
+        """Erase the line of progress, which is out of date."""
+        if self.last:
+            clear_activity()
         self.last = 0.0
 
 
 class JsonVideoPrinter(VideoPrinter):
     """Report on one video in events on standard output, one JSON object per line."""
+
+    last_activity = 0.0
 
     def event(self, name: str, **values: Any) -> None:
         try:
@@ -202,6 +215,9 @@ class JsonVideoPrinter(VideoPrinter):
         self.event("plan", **plan_facts(planned.plan))
 
     def show_progress(self, task: Task, progress: "Progress") -> None:  # noqa: ARG002 - it has only one
+        if progress.activity:
+            self.show_activity(progress)
+            return
         if not self.is_due(progress, 1):
             return
         self.event(
@@ -217,6 +233,13 @@ class JsonVideoPrinter(VideoPrinter):
             encoded=progress.encoded,
             written=progress.written,
         )
+
+    def show_activity(self, progress: "Progress") -> None:
+        """Print an event of its own, since programs expect a finished frame in each of progress."""
+        now = time.monotonic()
+        if now - self.last_activity >= 1:
+            self.last_activity = now
+            self.event("activity", activity=progress.activity, frames=progress.frames, total=progress.total)
 
     def print_result(self, result: "Result") -> None:
         check = result.verification

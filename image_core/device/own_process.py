@@ -7,6 +7,8 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
+from image_core.activity import doing
+
 TRIM_THRESHOLD, MMAP_THRESHOLD, ARENA_MAX = -1, -3, -8
 """What glibc's `mallopt` calls these settings."""
 
@@ -19,7 +21,7 @@ def setting_up() -> Iterator[None]:
     """Make all of them, around large imports."""
     keep_memory()
     take_long_turns()
-    with uncollected():
+    with doing("starting"), uncollected():
         yield
 
 

@@ -6,6 +6,7 @@ from dataclasses import replace
 from functools import cache, partial
 from typing import Any, cast
 
+from image_core.activity import doing
 from image_core.arguments import AnyPath, check_arguments
 from image_core.compact.upscaler import CompactUpscaler
 from image_core.controls import Controls, is_automatic
@@ -61,7 +62,8 @@ def load_upscaler(
     report_once = cache(report)
 
     def load_named(name: str, settings: UpscaleOptions | None) -> tuple[Upscaler, str]:
-        upscaler, announcement = load_parts(name, settings)
+        with doing("loading the model"):
+            upscaler, announcement = load_parts(name, settings)
         upscaler.loaded_as = {
             "model": name,
             "options": settings,

@@ -99,7 +99,8 @@ class ClipUpscaler(Upscaler):
     """Upscale clips. A subclass implements `restore_clip`, and `decode_latents` if its latents are not frames.
 
     A video is cut into overlapping clips, whose latents are cross-faded. An image is a clip of one frame.
-    Both methods should call `progress` now and then, which is how a job is stopped within a clip.
+    Both methods should call `progress` now and then with the finished share of the clip. It is shown, and may stop
+    the job.
     """
 
     generative = True

@@ -14,7 +14,7 @@ from image_core.device.free_memory import free_ram
 from image_core.device.memory import Size, Workload, attempt, empty_cache
 from image_core.device.offload import WeightStore
 from image_core.device.precision import check_result
-from image_core.device.tiling import run_tiled
+from image_core.device.tiling import Tiling, run_tiled
 from image_core.engines.interface import LoadSpec, open_engine
 from image_core.errors import NotFiniteError, OutOfMemoryError
 from image_core.images import LATENT_PX, Values
@@ -124,6 +124,12 @@ class SeedVR2Upscaler(ClipUpscaler):
         span: tuple[float, float],
     ) -> Tensor:
         """Pass the whole clip through one tile after another, and stitch in RAM. cell_px: of input and output."""
+        overlap = self.options.tile_overlap_px // LATENT_PX
+        rows, columns = (side_px // cell_px[0] for side_px in values.shape[2:])
+        side = max(tile_px // LATENT_PX if tile_px else max(rows, columns), 2 * overlap)
+        tiles = len(Tiling(rows, columns, side, overlap, even=True).boxes)
+        is_encoder = network is self.model.autoencoder.encoder
+        slices = len(values) // FRAMES_PER_LATENT + 1 if is_encoder else len(values)
         done = 0.0
 
         def note_tiles(share: float) -> None:
@@ -135,16 +141,14 @@ class SeedVR2Upscaler(ClipUpscaler):
             with self.weights.place(network, dtype):
                 for result in run_slices(tile):
                     results.append(result.cpu())
-                    self.show_progress(span, done)
+                    self.show_progress(span, done + len(results) / slices / tiles)
             return torch.cat(results).float()
 
         def run_finite(tile: Tensor) -> Tensor:
             return self.compute_finite("autoencoder", partial(run_tile, tile))
 
-        overlap = self.options.tile_overlap_px // LATENT_PX
-        side = tile_px // LATENT_PX if tile_px else max(values.shape[2:]) // cell_px[0]
         inputs = [(values, cell_px[0])]
-        return run_tiled(run_finite, inputs, cell_px[1], max(side, 2 * overlap), overlap, note_tiles, even=True)
+        return run_tiled(run_finite, inputs, cell_px[1], side, overlap, note_tiles, even=True)
 
     def compute_finite(self, name: str, compute: Callable[[torch.dtype], Tensor]) -> Tensor:
         """Compute in a network's precision, and from its first overflow on in float32. Raises NotFiniteError."""

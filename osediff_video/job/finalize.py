@@ -7,6 +7,7 @@ from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
+from image_core.activity import announce, doing
 from image_core.errors import OutputError
 from image_core.storage.files import flush_to_disk, sync_folder
 from image_core.storage.reading import RETRIED
@@ -45,6 +46,7 @@ def count(segments: list[Segment]) -> int:
     return sum(len(segment.order) for segment in segments)
 
 
+@doing("checking the frames")
 def finish_job(
     plan: VideoPlan, job: Job, progress: PassProgress, keep: KeepEdits
 ) -> tuple[Verification | None, list[str], Faults]:
@@ -75,7 +77,9 @@ def finish_job(
         notes.append("an earlier release began this job with unrotated frames: they were rotated and encoded again")
     if plan.is_video:
         track, track_notes = video_track(plan, folder, encoded, progress)
+        announce("writing the result")
         assembled = join_segments(assembly_of(plan, track, cut, jumps, made), part, plan)
+        announce("verifying the result")
         check = verify_result(plan, part, assembled.payloads, track, segments, cut, faults, stored)
         notes += [*track_notes, *assembled.notes]
     else:

@@ -12,6 +12,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import Self
 
+from image_core.activity import doing
 from image_core.arguments import check_arguments
 from image_core.errors import MediaError, OseDiffError, OutputError
 from osediff_video.compat.first_release import carry_over
@@ -209,7 +210,8 @@ class Job:
     def _load(self) -> list[Segment]:
         """Return the finished segments that are made here."""
         if self.first_pass is None:
-            return load_segments(self.folder)
+            with doing("checking the segments"):
+                return load_segments(self.folder)
         segments = (load_segment(self.folder, index) for index in self._range(self.first_pass))
         return [one for one in segments if one is not None and len(one.order) >= self.first_pass.length(one.index)]
 

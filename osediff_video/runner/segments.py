@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
+from image_core.activity import announce, doing
 from image_core.device.memory import trim_heap
 from osediff_video.media.writing.segment import Segment, SegmentWriter
 from osediff_video.plan import VideoPlan
@@ -39,7 +40,9 @@ def write_segments(
             writer.write(frame)
             report(writer.count)
         if writer is not None:
-            finish(writer)
+            announce("")  # the last clip is done
+            with doing("encoding the last frames"):
+                finish(writer)
             writer = None
     finally:
         if writer is not None:

@@ -12,6 +12,7 @@ from typing import cast
 
 import numpy as np
 
+from image_core.activity import get_activity
 from image_core.device.memory import Size, Workload, trim_heap
 from image_core.errors import NotFiniteError
 from image_core.images import Values
@@ -92,11 +93,14 @@ class Section:
 
 
 class Clips(Stage):
-    """Upscale to `size` with a `ClipUpscaler`. Raises NotFiniteError or OutOfMemoryError."""
+    """Upscale to `size` with a `ClipUpscaler`. Raises NotFiniteError or OutOfMemoryError.
+
+    frame_count: of the video, if known, for reports of the progress.
+    """
 
     restarts = False  # clips reach across segments
 
-    def __init__(self, scenes: SceneOverrides, source: Format, size: Size) -> None:
+    def __init__(self, scenes: SceneOverrides, source: Format, size: Size, frame_count: int | None = None) -> None:
         self.scenes = scenes
         self.source = source
         self.size = size
@@ -109,6 +113,7 @@ class Clips(Stage):
         self.stride = grid.stride
         self.context = grid.length - 1
         self.lookahead = grid.length
+        self.clip_count = frame_count and -(-(frame_count - grid.overlap) // grid.stride)
 
     def output(self, source: Format) -> Format:
         return replace(source, height=self.size[0], width=self.size[1])
@@ -160,7 +165,7 @@ class Clips(Stage):
                 place = first_faded + number - 1
                 # the last step is half as large, since the decoder's history changes there too
                 latents[place] = lerp(latents[place], later[number], number / (self.faded + 0.5))
-        model = self.get_model(section)
+        model = self.begin_work(section, "decoding")
         return model.scheduler.run(partial(model.decode_latents, latents[:count], self.size), self.size)
 
     def restore_section(self, section: Section) -> Values:
@@ -171,7 +176,7 @@ class Clips(Stage):
             images = images[:1] * lead + images
             images += images[-1:] * (-(len(images) - 1) % self.step)
             clip = Clip(images, self.size, section.frames[0].index - lead)
-            model = self.get_model(section)
+            model = self.begin_work(section, "restoring")
             section.latents = model.scheduler.run(partial(model.restore_clip, clip), self.size)
         return section.latents
 
@@ -182,5 +187,23 @@ class Clips(Stage):
     def get_model(self, section: Section) -> ClipUpscaler:
         model = cast(ClipUpscaler, copy.copy(self.scenes.at(section.frames[0]).upscaler))
         model.overflowed = self.overflowed
-        model.progress = lambda _: raise_if_stopped()  # a clip can take minutes
         return model
+
+    def begin_work(self, section: Section, work: str) -> ClipUpscaler:
+        """Announce work on a clip, and return a model that reports its share and can be stopped: it takes minutes."""
+        activity = get_activity()
+        text = f"{self.name_clip(section)}: {work}"
+
+        def report(share: float) -> None:
+            activity.set(f"{text} ({share:.0%})")
+            raise_if_stopped()
+
+        activity.set(text)
+        model = self.get_model(section)
+        model.progress = report
+        return model
+
+    def name_clip(self, section: Section) -> str:
+        """Return the clip's place on the grid. Scene changes lie ahead unseen, so their clips share a number."""
+        number = section.frames[0].index // self.stride + 1
+        return f"clip {number}" if self.clip_count is None else f"clip {number} of {max(number, self.clip_count)}"

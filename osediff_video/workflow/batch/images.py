@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
+from image_core.activity import Activity, announce, doing, get_activity
 from image_core.errors import ImageError
 from image_core.images import ImageArray, factor_between
 from image_core.options import Draws
@@ -57,7 +58,7 @@ class ImageWork:
         return replace(planned, model=model.name, seconds=seconds)
 
     def run(self, progress: Callable[[Progress], None]) -> Outcome:
-        with staying_awake(self.listener.show_message), Stopwatch() as watch:
+        with staying_awake(self.listener.show_message), Stopwatch() as watch, doing("reading the image"):
             return replace(self._make(watch, progress), seconds=watch.read())
 
     def _make(self, watch: Stopwatch, progress: Callable[[Progress], None]) -> Outcome:
@@ -70,18 +71,21 @@ class ImageWork:
         model = self._load()
         planned = replace(planned, model=model.for_factor(factor_between(planned.source_size, planned.size)).name)
         self.listener.show_start(planned)
-        model.progress = partial(report_share, progress, watch, watch.read())
+        announce("upscaling")
+        model.progress = partial(report_share, progress, get_activity(), watch, watch.read())
         try:
             result, notes = make_image_file(
                 model, file, task.source, task.target, planned.size, task.as_published, task.video.record
             )
         finally:
             model.progress = lambda _: None
+        announce("writing the result")
         if stamp_of([task.source]) != stamp:
             raise ImageError(f"{task.source}: changed during the work; run the same command again when it is complete")
         size = result.image.shape[0], result.image.shape[1]
         done = self._write(replace(planned, state=MADE_NOW, size=size, notes=tuple(notes)), result)
         if task.uncertainty:
+            announce("measuring the uncertainty")
             self.listener.show_message(write_uncertainty(model, file.model_input, result.image, *task.uncertainty))
         return done
 
@@ -115,9 +119,14 @@ class ImageWork:
         return done
 
 
-def report_share(progress: Callable[[Progress], None], watch: Stopwatch, loaded_s: float, share: float) -> None:
+def report_share(
+    progress: Callable[[Progress], None], activity: Activity, watch: Stopwatch, loaded_s: float, share: float
+) -> None:
+    percent = round(100 * share)
+    if percent:
+        activity.set("" if percent < 100 else "finishing the image")
     with watch.may_pause():
-        progress(Progress(round(100 * share), 100, watch.read() - loaded_s))
+        progress(Progress(percent, 100, watch.read() - loaded_s))
 
 
 def write_uncertainty(model: Upscaler, image: ImageArray, result: ImageArray, path: Path, draws: Draws) -> str:
