@@ -24,7 +24,7 @@ from osediff_video.workflow.batch.task import Task
 
 if TYPE_CHECKING:
     from osediff_video.plan import VideoPlan
-    from osediff_video.workflow.preview import Sample
+    from osediff_video.workflow.sample import Sample
 
 
 @command()
@@ -72,13 +72,12 @@ def preview(
         open_source(source, options)  # which knows animations, and refuses one image
 
     from cli.jobs.progress import VideoPrinter
-    from image_core.upscalers.lanczos import Lanczos
     from osediff_video.job.edits import keep_edits
     from osediff_video.plan import plan_opened
-    from osediff_video.run import upscale_planned
     from osediff_video.sources.comparison import open_comparison
     from osediff_video.workflow.batch.videos import describe_plan
-    from osediff_video.workflow.preview import make_sample
+    from osediff_video.workflow.sample import make_sample
+    from osediff_video.workflow.side_job import run_side_job
 
     upscaler = build_upscaler(images, options, source, **values)
     task = Task(source, target)
@@ -94,7 +93,7 @@ def preview(
         printer.end()
         order = Order(file, target, 1.0, how, overwrite=overwrite, restart=True)
         plan = plan_opened(open_comparison(source, file, "side", sample.part), order, sources=(source,))
-        result = upscale_planned(plan, Lanczos(), keep=partial(keep_edits, is_named=target == output))
+        result = run_side_job("writing the comparison", plan, keep=partial(keep_edits, is_named=target == output))
     for note in result.notes[len(plan.notes) :]:
         printer.print_note(note)
     tell_sample(sample, target)

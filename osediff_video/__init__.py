@@ -22,6 +22,7 @@ if TYPE_CHECKING:
         PresetError,
         StageError,
     )
+    from image_core.models.requirements import Requirement
     from image_core.option_spec import OptionSpec
     from image_core.options import AsPublished, UpscaleOptions
     from image_core.upscalers.interface import Upscaler
@@ -43,9 +44,11 @@ if TYPE_CHECKING:
     from osediff_video.workflow.chosen_model import ChosenModel, chosen_model
     from osediff_video.workflow.damage import Damage, estimate_damage
     from osediff_video.workflow.frame_preview import preview_frame
+    from osediff_video.workflow.model_check.verdict import ModelVerdict, verify_model
     from osediff_video.workflow.models import ModelInfo, list_models, pull_model
+    from osediff_video.workflow.playable import browser_clip
     from osediff_video.workflow.presets import Preset, preset_names, read_preset
-    from osediff_video.workflow.preview import Preview, browser_clip, preview
+    from osediff_video.workflow.preview import Preview, preview
     from osediff_video.workflow.probe import ImagePlan, model_names, probe, read_frame
     from osediff_video.workflow.restore.batch import restore
     from osediff_video.workflow.restore.files import find_sources
@@ -74,6 +77,7 @@ __all__ = [  # noqa: RUF022 - in the order of `sorted`
     "ModelCache",
     "ModelInfo",
     "ModelNotFoundError",
+    "ModelVerdict",
     "OptionSpec",
     "OseDiffError",
     "OutOfMemoryError",
@@ -83,6 +87,7 @@ __all__ = [  # noqa: RUF022 - in the order of `sorted`
     "PresetError",
     "Preview",
     "Progress",
+    "Requirement",
     "RestoreItem",
     "RestoreResult",
     "Restorer",
@@ -124,6 +129,7 @@ __all__ = [  # noqa: RUF022 - in the order of `sorted`
     "upscale",
     "upscale_frames",
     "upscale_image",
+    "verify_model",
 ]
 
 _MODULES = {
@@ -139,11 +145,13 @@ _MODULES = {
     "Listener": "osediff_video.workflow.batch.listener",
     "ModelCache": "osediff_video.workflow.batch.models",
     "ModelInfo": "osediff_video.workflow.models",
+    "ModelVerdict": "osediff_video.workflow.model_check.verdict",
     "OptionSpec": "image_core.option_spec",
     "Outcome": "osediff_video.workflow.batch.task",
     "Preset": "osediff_video.workflow.presets",
     "Preview": "osediff_video.workflow.preview",
     "Progress": "osediff_video.run",
+    "Requirement": "image_core.models.requirements",
     "RestoreItem": "osediff_video.workflow.restore.item",
     "RestoreResult": "osediff_video.workflow.restore.item",
     "Restorer": "osediff_video.workflow.restore.restorer",
@@ -157,7 +165,7 @@ _MODULES = {
     "Upscaler": "image_core.compat.constructor",
     "VideoOptions": "osediff_video.options",
     "VideoPlan": "osediff_video.plan",
-    "browser_clip": "osediff_video.workflow.preview",
+    "browser_clip": "osediff_video.workflow.playable",
     "chosen_model": "osediff_video.workflow.chosen_model",
     "discard_unfinished": "osediff_video.job.folder",
     "estimate_damage": "osediff_video.workflow.damage",
@@ -183,6 +191,7 @@ _MODULES = {
     "upscale": "osediff_video.api",
     "upscale_frames": "osediff_video.api",
     "upscale_image": "osediff_video.api",
+    "verify_model": "osediff_video.workflow.model_check.verdict",
 }
 
 

@@ -22,7 +22,7 @@ from osediff_video.stage import Stage
 from osediff_video.stages.clips import Clips
 from osediff_video.stages.temporal.filter import TemporalFilter
 from osediff_video.types import Frame
-from osediff_video.workflow.preview import select_part
+from osediff_video.workflow.sample import select_part
 
 READ_S = Fraction(1, 2)
 """The damage of a frame is estimated with the frames after it."""

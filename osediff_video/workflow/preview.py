@@ -1,4 +1,4 @@
-"""Make a sample of a result, and two files that show it before and after; measure what the whole would take."""
+"""Show a sample of a result before and after, with what the whole would take."""
 
 import tempfile
 import time
@@ -8,12 +8,11 @@ from fractions import Fraction
 from pathlib import Path
 from typing import NamedTuple
 
+from image_core.activity import doing, get_activity
 from image_core.arguments import AnyPath, check_arguments
-from image_core.errors import MediaError
-from image_core.images import resize_bicubic
+from image_core.images import ImageArray, resize_bicubic
 from image_core.options import Precision, UpscaleOptions
 from image_core.upscalers.interface import Upscaler
-from image_core.upscalers.lanczos import Lanczos
 from osediff_video.api.loading import Backend, as_path, complete_options, load_for_job
 from osediff_video.chain import list_image_stages
 from osediff_video.encoding import Encoding
@@ -22,99 +21,31 @@ from osediff_video.images.image_file import ImageFile, read_image, write_image
 from osediff_video.images.metadata import Metadata
 from osediff_video.images.restore import restore_color
 from osediff_video.job.begin import plan_run
-from osediff_video.job.resume import choose_job_model
-from osediff_video.options import Order, VideoOptions, list_stage_options
+from osediff_video.media.writing.encoder_threads import prepend_parameter
+from osediff_video.options import Order, VideoOptions
 from osediff_video.output_format import output_size
 from osediff_video.parsing import to_fraction
 from osediff_video.plan import VideoPlan
-from osediff_video.run import Progress, Result, upscale_planned, upscale_video
+from osediff_video.progress import ActivityReports, Progress, calling_back, reporting_activity
 from osediff_video.sources.open import open_source
 from osediff_video.suffixes import ending
-from osediff_video.types import MILLISECOND
 from osediff_video.warmup import filter_image
-from osediff_video.workflow.batch.estimate import estimate_job
+from osediff_video.workflow.playable import VIEW, plan_playable, without_stages
 from osediff_video.workflow.probe import is_single_image
-from osediff_video.workflow.size_estimate import whole_bytes
-from osediff_video.workflow.still import around
+from osediff_video.workflow.sample import PlannedSample, Sample, make_sample, plan_sample, run_sample
+from osediff_video.workflow.side_job import run_side_job
 
-VIEW = Encoding("x264", crf=14, preset="veryfast", pix_fmt="yuv420p")
-"""What every browser plays."""
+SOURCE_VIEW = replace(VIEW, preset="ultrafast")
+"""A resized source has no fine detail for a slower preset to keep."""
+
+USUAL_LOOKAHEAD = 20  # frames, of x264 at our default preset
+LEAST_LOOKAHEAD = 4  # its B-frames and their reference
 
 AS_IT_IS = VideoOptions(temporal="off", cuts="off", deinterlace="off")
 LARGEST_CROP_PX = 384
 LEAST_SAMPLE_FRAMES, SAMPLE_SHARE = 8, 0.1
 STEADY_S, LONGEST_SAMPLE_S = 5.0, 30.0
 """A sample that takes less than the first is mostly start-up time."""
-
-
-@dataclass(frozen=True)
-class Sample:
-    """Hold a sample of a video that was upscaled, and what the whole would take as measured on it.
-
-    result: of the sample.
-    part: settings of the video with the sample's start and end.
-    whole_frames: estimated frames of all that is selected; None when the container does not say.
-    whole_bytes: estimated size of the whole result; None when its length is unknown.
-    whole_s: seconds that the whole would take here; None when its length is unknown.
-    """
-
-    result: Result
-    part: VideoOptions
-    whole_frames: int | None
-    whole_bytes: int | None = None
-    whole_s: float | None = None
-
-    @property
-    def frame_s(self) -> float:
-        """Return the seconds that one frame took."""
-        return self.result.elapsed_s / self.result.frames
-
-
-def make_sample(
-    source: Path,
-    target: Path,
-    upscaler: Upscaler,
-    encoding: Encoding,
-    options: VideoOptions,
-    at_s: Fraction | None,
-    seconds: Fraction,
-    progress: Callable[[Progress], None] = lambda _: None,
-    planned: Callable[[VideoPlan], None] = lambda _: None,
-) -> Sample:
-    """Upscale a sample of a video. at_s: where it begins; None is after a third. Raises OseDiffError."""
-    options = replace(options, keep_rotation=False)  # the sample is shown upright
-    info = open_source(source, options)[0].info
-    begins_s, ends_s = options.start_s or Fraction(0), options.end_s or Fraction(info.duration_s or 0)
-    start_s = at_s if at_s is not None else begins_s + (ends_s - begins_s) / 3
-    part = select_part(source, options, start_s, seconds)
-    plan, finished = plan_run(Order(source, target, upscaler.options.scale, encoding, part))
-    result = upscale_planned(plan, upscaler, finished, progress=progress, planned=planned)
-    frames = info.frame_count_estimate
-    if finished or not frames:
-        return Sample(result, part, frames)
-    model = choose_job_model(plan, upscaler)
-    sampled = result.frames * frames / (plan.output_frames(frames) or frames)  # in source frames
-    frame_s = result.elapsed_s / estimate_job(plan, model, max(1, round(sampled)), 1.0)
-    whole_s = estimate_job(plan, model, frames, frame_s)
-    return Sample(result, part, plan.output_frames(frames), whole_bytes(plan, result, options, frames), whole_s)
-
-
-def select_part(source: Path, options: VideoOptions, start_s: Fraction, seconds: Fraction) -> VideoOptions:
-    """Return the options with a range in which a frame begins. Raises MediaError."""
-    part = replace(options, start_s=start_s, end_s=start_s + seconds)
-    if holds_frame(source, part):
-        return part
-    # a still part of a screen recording: begin with the frame that is shown there
-    start_s = max(Fraction(0), Fraction(around(source, start_s)[2]) - MILLISECOND)
-    return replace(options, start_s=start_s, end_s=start_s + seconds)
-
-
-def holds_frame(source: Path, part: VideoOptions) -> bool:
-    """Return whether a frame begins in the selected range."""
-    try:
-        return next(open_source(source, part)[0].frames(), None) is not None
-    except MediaError:
-        return False
 
 
 @dataclass(frozen=True)
@@ -167,7 +98,7 @@ def preview(
     encoding: settings of the encoder, for the estimate.
     device: as in `upscale`.
     precision: as in `upscale`.
-    progress: called after every frame.
+    progress: called after every frame, and with an `activity` before and after them. What it raises stops the preview.
     report: as in `upscale`.
 
     Raises an `OseDiffError` for everything that `upscale` refuses.
@@ -179,25 +110,49 @@ def preview(
     of_video = None if is_image else video
     backend = Backend(device, precision)
     target = output / f"sample{suffix}"
-    upscaler = load_for_job(
-        model, settings, of_video, None, backend, report, bool(video.size), source=origin, target=target
-    )
-    if is_image:
-        return preview_image(origin, output, upscaler, video.size, suffix)
-    is_video = suffix not in ("", ".gif")
-    raw = target if is_video else output / "sample.mkv"
-    start_s = None if at_s is None else to_fraction(at_s)
-    sample = make_sample(
-        origin, raw, upscaler, encoding or Encoding(), video, start_s, Fraction(str(seconds)), progress
-    )
-    after, before = output / "after.mp4", output / "before.mp4"
-    info = open_source(raw, AS_IT_IS)[0].info
-    even = f"{info.width + info.width % 2}x{info.height + info.height % 2}"  # all that 4:2:0 takes
-    browser_clip(raw, after, replace(AS_IT_IS, size=even))
-    browser_clip(origin, before, replace(sample.part, size=even))
-    raw.unlink()
-    size = sample.whole_bytes if is_video else None
-    return Preview(before, after, sample.result.frames, sample.result.elapsed_s, sample.whole_s, size)
+    with calling_back(progress) as call, reporting_activity(call, Progress(0, None, 0.0)) as reports:
+        with doing("checking the settings"):
+            upscaler = load_for_job(
+                model, settings, of_video, None, backend, report, bool(video.size), source=origin, target=target
+            )
+        if is_image:
+            return preview_image(origin, output, upscaler, video.size, suffix)
+        is_video = suffix not in ("", ".gif")
+        raw = target if is_video else output / "sample.mkv"
+        whole = Order(origin, raw, upscaler.options.scale, encoding or Encoding(), video)
+        sample = plan_sample(whole, None if at_s is None else to_fraction(at_s), Fraction(str(seconds)))
+        made = preview_video(sample, output, upscaler, reports)
+    return made if is_video else replace(made, whole_bytes=None)
+
+
+def preview_video(planned: PlannedSample, folder: Path, upscaler: Upscaler, reports: ActivityReports) -> Preview:
+    """Write both files. Nothing runs beside the sample, which is timed. Raises OseDiffError."""
+    plan = planned.plan
+    before = folder / "before.mp4"
+    after = folder / "after.mp4"
+    frames = plan.output_frames(plan.info.frame_count_estimate)
+    reports.last = Progress(0, frames, 0.0)
+    even = f"{plan.width + plan.width % 2}x{plan.height + plan.height % 2}"  # all that 4:2:0 takes
+    unrestored = without_stages(replace(planned.order.options, size=even))
+    run_side_job("encoding the source for comparison", *plan_run(Order(plan.path, before, 1, SOURCE_VIEW, unrestored)))
+    if playable := plan_playable(planned.order, plan, after):
+        sample = run_sample(planned, shorten_lookahead(playable, frames), upscaler, reports)
+    else:
+        sample = run_sample(planned, plan, upscaler, reports)
+        conversion = Order(plan.target, after, 1, VIEW, replace(AS_IT_IS, size=even))
+        run_side_job("encoding the result for the browser", *plan_run(conversion))
+        plan.target.unlink()
+    result = sample.result
+    return Preview(before, after, result.frames, result.elapsed_s, sample.whole_s, sample.whole_bytes)
+
+
+def shorten_lookahead(plan: VideoPlan, frames: int | None) -> VideoPlan:
+    """Let x264 work while a short sample is upscaled. With its usual lookahead it would begin after the last frame."""
+    lookahead = max(LEAST_LOOKAHEAD, (frames or 0) // 3)
+    if not frames or lookahead >= USUAL_LOOKAHEAD or plan.encoding.preset or plan.encoder.bitrate:
+        return plan
+    options = prepend_parameter(dict(plan.encoder.options), "x264-params", f"rc-lookahead={lookahead}:sync-lookahead=0")
+    return replace(plan, encoder=replace(plan.encoder, options=tuple(sorted(options.items()))))
 
 
 class Estimate(NamedTuple):
@@ -230,23 +185,7 @@ def quick_sample(order: Order, upscaler: Upscaler) -> Estimate:
     return Estimate(sample.result.frames, sample.whole_s, sample.whole_bytes if is_video else None)
 
 
-@check_arguments
-def browser_clip(source: AnyPath, target: AnyPath, video: VideoOptions | None = None) -> Path:
-    """Convert a video, without a model, to the H.264 that every browser plays, and return its path.
-
-    source: a video or an image sequence; never changed.
-    target: an MP4 that does not exist yet.
-    video: which part to take, how to deinterlace it, and its size, which is reached by Lanczos.
-
-    Raises an `OseDiffError` for everything that `upscale` refuses.
-    """
-    video = video or VideoOptions()
-    stages = (spec for spec in list_stage_options(video) if spec.name != "slow_motion")  # the length has to match
-    plain = replace(video, detail_every=None, **{spec.name: spec.default for spec in stages})
-    plain = replace(plain, temporal="off", fuse=None, cuts="off", shots=None, uncertainty=None, strict=False)
-    return upscale_video(as_path(source, "source"), as_path(target, "target"), Lanczos(), VIEW, plain).target
-
-
+@doing("upscaling the image")
 def preview_image(source: Path, folder: Path, upscaler: Upscaler, size: str | None, suffix: str) -> Preview:
     """Upscale the middle of an image. Raises ImageError or OutputError."""
     file = read_image(source)
@@ -261,7 +200,7 @@ def preview_image(source: Path, folder: Path, upscaler: Upscaler, size: str | No
     stages = list_image_stages(upscaler)
     shape = round(crop.shape[0] * whole[0] / height), round(crop.shape[1] * whole[1] / width)
     started = time.monotonic()
-    after = keep_grey(corrected, filter_image(corrected, upscaler([corrected], shape)[0], stages))
+    after = keep_grey(corrected, filter_image(corrected, upscale_crop(upscaler, corrected, shape), stages))
     elapsed_s = time.monotonic() - started
     alpha = None if file.alpha is None else resize_bicubic(file.alpha[middle], *shape)
     shown = ImageFile(after, alpha, file.icc, metadata=Metadata(colors=file.metadata.colors), sampling=file.sampling)
@@ -273,3 +212,14 @@ def preview_image(source: Path, folder: Path, upscaler: Upscaler, size: str | No
     whole_bytes = round(written.stat().st_size * share)
     written.unlink()
     return Preview(folder / "before.png", folder / "after.png", 1, elapsed_s, elapsed_s * share, whole_bytes)
+
+
+def upscale_crop(upscaler: Upscaler, crop: ImageArray, size: tuple[int, int]) -> ImageArray:
+    """Upscale with the finished share in the activity: a large model takes minutes on a CPU."""
+    activity = get_activity()
+    usual = upscaler.progress
+    upscaler.progress = lambda share: activity.set(f"upscaling the image ({share:.0%})")
+    try:
+        return upscaler([crop], size)[0]
+    finally:
+        upscaler.progress = usual

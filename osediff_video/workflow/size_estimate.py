@@ -7,34 +7,51 @@ encode of the source at a small size, of the sample and of segments all over the
 from contextlib import suppress
 from dataclasses import replace
 from fractions import Fraction
+from pathlib import Path
 from statistics import fmean
 
+from image_core.activity import announce, doing
 from image_core.errors import MediaError
 from osediff_video.media.bitrates import audio_bytes_per_s, trial_bytes_per_frame
+from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.options import VideoOptions
 from osediff_video.plan import VideoPlan
 from osediff_video.run import Result
 from osediff_video.sources.open import open_source
 
 MOST_TRIALS = 6
+ESTIMATING = "estimating the file size"
 
 
-def whole_bytes(plan: VideoPlan, sample: Result, whole: VideoOptions, frames: int) -> int:
+def weigh_whole(plan: VideoPlan, encoder: EncoderPlan, whole: VideoOptions, frames: int) -> float:
+    """Return how many times larger a frame of the whole will be than one of the sample.
+
+    plan: of the sample. encoder, whole: of the whole job, and its options; frames: its length in source frames.
+    """
+    if encoder.bitrate:
+        return 1.0
+    length_s = min(frames, plan.segment_frames) / plan.info.frame_rate
+    parts = [replace(whole, start_s=start_s, end_s=start_s + length_s) for start_s in starts(plan, whole, frames)]
+    trials: list[float] = []
+    with doing(ESTIMATING):
+        of_sample = trial(plan.path, plan.options, plan.encoder)
+        for part in parts:
+            announce(f"{ESTIMATING} ({(len(trials) + 1) / (len(parts) + 1):.0%})")
+            trials.append(trial(plan.path, part, encoder))
+    return fmean(filter(None, trials)) / of_sample if of_sample and any(trials) else 1.0
+
+
+def whole_bytes(plan: VideoPlan, sample: Result, frames: int, weight: float) -> int:
     """Return the expected size of the whole output. Raises MediaError.
 
-    plan, sample: of the sample. whole: the options that select the whole; frames: its length in source frames.
+    plan, sample: of the sample. frames: of the source in the whole. weight: from `weigh_whole`.
     """
-    target, sampled = (
-        sample.target,
-        max(1, round(sample.frames * plan.info.frame_rate / plan.encoder.rate / plan.options.slowdown)),
-    )
+    target = sample.target
+    sampled = max(1, round(sample.frames * plan.info.frame_rate / plan.encoder.rate / plan.options.slowdown))
     size = sum(file.stat().st_size for file in (target.iterdir() if target.is_dir() else [target])) / sampled
     audio = min(size, audio_bytes_per_s(plan.path, plan.streams) / plan.info.frame_rate)
     if plan.encoder.bitrate:
         return round(frames * (plan.encoder.bitrate / 8 / plan.info.frame_rate + audio))
-    of_sample = trial(plan, plan.options.start_s or Fraction(0), sampled)
-    trials = [trial(plan, start_s, min(frames, plan.segment_frames)) for start_s in starts(plan, whole, frames)]
-    weight = fmean(filter(None, trials)) / of_sample if of_sample and any(trials) else 1.0
     return round(frames * ((size - audio) * weight + audio))
 
 
@@ -45,9 +62,8 @@ def starts(plan: VideoPlan, whole: VideoOptions, frames: int) -> list[Fraction]:
     return [(whole.start_s or 0) + first / plan.info.frame_rate for first in firsts]
 
 
-def trial(plan: VideoPlan, start_s: Fraction, frames: int) -> float:
+def trial(source: Path, part: VideoOptions, encoder: EncoderPlan) -> float:
     """Return the bytes per frame of a trial encode of a part of the source; 0 where it cannot be read."""
-    part = replace(plan.options, start_s=start_s, end_s=start_s + frames / plan.info.frame_rate, deinterlace="off")
     with suppress(MediaError):
-        return trial_bytes_per_frame(open_source(plan.path, part)[0].frames(), plan.encoder)
+        return trial_bytes_per_frame(open_source(source, replace(part, deinterlace="off"))[0].frames(), encoder)
     return 0.0

@@ -144,7 +144,7 @@ def record(monkeypatch, *words):
         of_farm = recorder(calls, "run", ("order", "upscaler", "segments"), ends=True)
         monkeypatch.setattr(f"osediff_video.farm.{farm}", of_farm)
     sample = ("source", "file", "upscaler", "encoding", "options", "at_s", "seconds", "progress")
-    monkeypatch.setattr("osediff_video.workflow.preview.make_sample", recorder(calls, "run", sample, ends=True))
+    monkeypatch.setattr("osediff_video.workflow.sample.make_sample", recorder(calls, "run", sample, ends=True))
     monkeypatch.setattr(
         "image_core.models.choice.choose_model", recorder(calls, "load", ("model", "device", "precision"))
     )

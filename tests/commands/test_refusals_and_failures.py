@@ -238,7 +238,7 @@ def test_a_preview_shows_the_same_part_of_the_input(video, monkeypatch):
         asked.append(words)
         raise MediaError("enough")
 
-    monkeypatch.setattr("osediff_video.workflow.preview.make_sample", lambda *_: SimpleNamespace(part=part))
+    monkeypatch.setattr("osediff_video.workflow.sample.make_sample", lambda *_: SimpleNamespace(part=part))
     monkeypatch.setattr("osediff_video.sources.comparison.open_comparison", open_comparison)
     run("preview", video, code=1)
     assert asked[0][0] == video and asked[0][2:] == ("side", part)
