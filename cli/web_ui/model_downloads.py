@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 import sys
 import threading
@@ -14,7 +15,8 @@ from cli.web_ui.model_process import State
 
 COMMAND = [sys.executable, "-P", "-m", "cli.web_ui.model_process"]
 STALLED_S = 3
-ADVICE_FOR_COMMANDS = ", or choose another --output"
+ADVICE_FOR_COMMANDS = re.compile(r", or choose another --output|(?:, or|;) (?:download|get) .*")
+"""The ends of errors that name a flag, or say how to fetch the files by hand and repeat the command."""
 
 
 class Download:
@@ -91,7 +93,7 @@ def name_stage(state: State) -> str:
 def explain_end(state: State, exit_code: int) -> str:
     """Return why a process failed, in one line; empty if it did not."""
     if state.stage == "ended":
-        return " ".join(state.error.replace(ADVICE_FOR_COMMANDS, "").split())
+        return " ".join(ADVICE_FOR_COMMANDS.sub("", state.error).split())
     return (
         f"ended unexpectedly while {state.stage} (exit code {exit_code}); memory may have run out, "
         "or see the terminal that runs osediff-video gui"

@@ -4,6 +4,7 @@ import re
 from typing import Any
 
 from cli.units import size_of
+from cli.web_ui.folders import AUTOMATIC
 from cli.web_ui.wording import reworded
 from osediff_video import ModelInfo, ModelVerdict, Requirement
 from osediff_video.model_labels import label_model
@@ -34,6 +35,7 @@ WITHOUT_FILES = {
     "none": "Resizes with Lanczos and restores nothing.",
 }
 
+BUNDLED_LICENCE = "Apache-2.0"
 BUNDLED_NAME = re.compile(r"(?<![\w-])lite(-x2)?(-faithful|-small)?(?![\w-])")
 RESOURCES = {"vram": "GPU memory", "ram": "RAM", "disk": "disk space"}
 UNTESTED = "Untested with its real weights."
@@ -41,7 +43,7 @@ UNTESTED = "Untested with its real weights."
 
 def list_rows(models: list[ModelInfo]) -> list[dict[str, Any]]:
     """Return a row for every name, the main choices first. Those with a `variant` are not shown."""
-    automatic = [ModelInfo(name, description) for name, description in WITHOUT_FILES.items()]
+    automatic = [ModelInfo(name, description, BUNDLED_LICENCE) for name, description in WITHOUT_FILES.items()]
     ranks = {name: rank for rank, name in enumerate(FIRST)}
     ordered = sorted([*models, *automatic], key=lambda model: ranks.get(model.name, len(FIRST)))
     return [model_facts(model) for model in ordered]
@@ -88,7 +90,7 @@ def name_state(model: ModelInfo) -> str:
 
 def describe_speed(model: ModelInfo) -> str:
     """Return the speed of a job relative to Standard. The catalogue gives others relative to realesr-general."""
-    if model.name.startswith("auto") and model.name in WITHOUT_FILES:
+    if model.name in AUTOMATIC.values():
         return "1"
     frame_s = FRAME_S.get(model.name) or (model.speed and FRAME_S["realesr-general"] / model.speed)
     return f"{FRAME_S['lite-x2'] / frame_s:.2g}" if frame_s else ""
@@ -116,7 +118,7 @@ def describe_need(requirement: Requirement, has_torch: bool) -> dict[str, Any]:
     elif found_bytes:
         found = size_of(found_bytes)
     else:
-        found = "no GPU, so minutes a frame"
+        found = "no GPU (minutes a frame)"
     return {"needed": needed, "found": found, "is_met": found_bytes >= requirement.needed_bytes}
 
 

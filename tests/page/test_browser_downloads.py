@@ -67,8 +67,7 @@ def test_osediff_is_offered_downloaded_across_a_restart_and_checked(chromium, pu
 
             published.cut_after[WEIGHTS] = 20_000
             button(page, "Resume OSEDiff").click()
-            shown_in(row, "the connection was lost")
-            assert "\n" not in row.locator(".status").inner_text()
+            shown_in(row, "the connection was lost; try again later to resume. 60 kB of ")
 
             published.stall_after[WEIGHTS] = 20_000
             button(page, "Resume OSEDiff").click()

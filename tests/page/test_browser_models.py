@@ -2,7 +2,18 @@
 
 import pytest
 
-from tests.support.browser import LONG_MS, box, button, looking, open_source, serving, shown_in, until
+from tests.support.browser import (
+    LONG_MS,
+    box,
+    button,
+    command_has,
+    control,
+    looking,
+    open_source,
+    serving,
+    shown_in,
+    until,
+)
 from tests.support.community_models import compact, write_catalogue, write_model
 from tests.support.hub_server import serving as serving_files
 from tests.support.media_files import write_video
@@ -29,22 +40,24 @@ def test_a_model_is_downloaded_compared_and_chosen(chromium, tmp_path, monkeypat
         with serving(films, tmp_path) as (served, _), looking(chromium, served) as page:
             open_source(page, "clip.mp4")
             page.locator("[name=model]").select_option("best")
-            assert page.evaluate("document.activeElement.ariaLabel") == "Download best"
+            assert page.evaluate("document.activeElement.ariaLabel") == "Download Best"
             assert page.locator("[name=model]").input_value() == "auto"
             shown_in(page.locator("#model-rows tr", has_text="What tiny is for"), "non-commercial")
             assert page.get_by_label("Compare tiny").is_disabled() and not files.seen
             files.busy["tiny.pth"], files.slow_s["tiny.pth"] = [404], 1
             button(page, "Download tiny").click()
-            shown_in(page.locator("#models-error"), "404", LONG_MS)
+            shown_in(page.locator("#model-rows .status"), "404", LONG_MS)
             button(page, "Download tiny").click()
             page.get_by_label("Download of tiny").wait_for()
-            button(page, "Use tiny").wait_for()
+            button(page, "Use tiny").wait_for(timeout=LONG_MS)
+            shown_in(page.locator("#model-rows tr", has_text="What tiny is for"), "its check")
 
-            for name in ("tiny", "mine.pth", "lite-x2", "lite-x2-fast"):
+            for name in ("tiny", "mine.pth", "Standard", "Fast"):
                 page.get_by_label(f"Compare {name}", exact=True).check()
-            assert page.get_by_label("Compare lite", exact=True).is_disabled()
+            assert page.get_by_label("Compare Faithful", exact=True).is_disabled()
             button(page, "Compare models").click()
             shown_in(page.locator("#view .caption"), "mine.pth", LONG_MS)
+            assert page.locator("#view .caption strong").all_inner_texts() == ["Fast", "Standard", "tiny", "mine.pth"]
             until(page, "[...document.querySelectorAll('#view video')].every((video) => video.currentTime > 0)")
             button(page, "Pause").click()
             page.locator("#seek").fill("0.5")
@@ -71,18 +84,35 @@ def test_a_model_is_downloaded_compared_and_chosen(chromium, tmp_path, monkeypat
             shown_in(page.locator("#model-about"), "The chain.")
 
 
-def test_the_list_shows_the_three_choices_below_their_picture(page):
+def test_the_list_shows_the_main_choices_below_their_picture(page):
     button(page, "Browse").click()
     until(page, "document.querySelector('#models img').naturalWidth > 0")
     picture = page.locator("#models img")
     assert picture.evaluate("image => image.width == image.naturalWidth")  # resizing would hide the differences
     names = page.locator("#model-rows .name").all_inner_texts()
-    assert names[:3] == ["Fast (lite-x2-small)", "Standard (auto)", "Best (best)"]
-    third = box(page, "#model-rows tr:nth-child(3)")
+    assert names[:4] == ["Fast", "Standard", "Best", "OSEDiff"] and len(set(names)) == len(names)
+    fourth = box(page, "#model-rows tr:nth-child(4) .action")
     visible = box(page, "#model-list")
-    assert third["y"] + third["height"] <= visible["y"] + visible["height"]
+    assert fourth["y"] + fourth["height"] <= visible["y"] + visible["height"]
     page.set_viewport_size({"width": 390, "height": 800})
     assert picture.bounding_box()["width"] < 390
+
+
+def test_standard_has_one_entry_and_says_what_runs_in_its_place(page):
+    entries = page.locator("[name=model] option", has_text="Standard")
+    about = page.locator("#model-about")
+    assert entries.all_text_contents() == ["Standard"]
+    open_source(page, "clip.mp4")
+    page.evaluate("import('./static/models.js').then((models) => models.use('lite-x2'))")  # as a saved preset does
+    command_has(page, "--model lite-x2")
+    shown_in(about, "Standard (2x network) – Most video")
+    assert page.locator("[name=model] option:checked").inner_text() == "Standard (2x network)"
+    control(page, "Model").select_option("auto")
+    control(page, "Preset").select_option("archive")
+    shown_in(about, "Standard – Runs Faithful for this file")
+    assert entries.all_text_contents() == ["Standard"]
+    page.evaluate("import('./static/models.js').then((models) => models.showChosen(true, 'sd21'))")  # as on a GPU
+    shown_in(about, "Standard – Runs OSEDiff for this file")
 
 
 def test_the_small_installation_previews_and_offers_nothing_that_needs_torch(chromium, films, tmp_path, monkeypatch):
@@ -90,10 +120,11 @@ def test_the_small_installation_previews_and_offers_nothing_that_needs_torch(chr
     with serving(films, tmp_path) as (served, _), looking(chromium, served) as page:
         open_source(page, "clip.mp4", "x4")
         button(page, "Preview").click()
-        shown_in(page.locator(".tag.right"), "lite", LONG_MS)
-        assert page.locator("[name=model] option[value=lite]").count() == 1
+        shown_in(page.locator(".tag.right"), "Standard", LONG_MS)
+        assert page.locator("[name=model] option[value=sd21]").text_content() == "OSEDiff (needs torch)"
         button(page, "Browse").click()
         shown_in(page.locator("#model-rows tr", has_text="deh264").last, "Needs torch")
-        assert page.get_by_label("Compare lite", exact=True).is_enabled()
+        assert page.get_by_label("Compare Standard", exact=True).is_enabled()
         shown = [one.get_attribute("aria-label") for one in page.locator("#model-rows button:visible").all()]
-        assert {"Use auto", "Use lite", "Download best"} <= set(shown) and "Download deh264" not in shown
+        assert {"Use Standard", "Download Best"} <= set(shown)
+        assert not {"Download deh264", "Download OSEDiff", "Download faces"} & set(shown)

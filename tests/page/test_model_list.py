@@ -4,6 +4,7 @@ import re
 import shutil
 import subprocess
 import sys
+import time
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -12,11 +13,12 @@ import pytest
 from cli.web_ui import model_downloads
 from cli.web_ui.model_rows import list_choices, list_rows
 from cli.web_ui.models import Models
-from image_core.models import catalogue, requirements
+from image_core.models import catalogue, faces, requirements
 from image_core.models.published import KNOWN
-from osediff_video import DownloadError, ModelNotFoundError, list_models, verify_model
+from osediff_video import DownloadError, ModelNotFoundError, list_models, pull_model, verify_model
 from osediff_video.model_labels import label_model
 from osediff_video.workflow.model_check.verdict import locate_verdict
+from tests.support.hub_server import hash_file
 
 MANUAL = Path(__file__).parents[2] / "docs" / "sd21.md"
 LARGE = ("sd21", "pisa-sr", "adcsr", "seedvr2")
@@ -112,3 +114,44 @@ def test_a_disk_without_room_gives_one_line_and_keeps_what_was_downloaded(tmp_pa
     with pytest.raises(DownloadError, match=r"^.*5\.20 GB are needed.*make room$"):
         Models().pull("sd21")
     assert part.read_bytes() == b"begun"
+
+
+INSTALLING_FOR_EVER = """
+import sys, time, pathlib, osediff_video
+from cli.web_ui.model_process import main
+from image_core.bundle import new_bundle
+
+def install(name, progress):
+    with new_bundle(pathlib.Path(sys.argv[1], name)):
+        progress(1, 1)
+        while True:
+            time.sleep(0.01)
+
+osediff_video.pull_model = install
+main(sys.argv[2])
+"""
+
+
+@pytest.mark.integration
+def test_a_cancelled_installation_leaves_no_folder(tmp_path, monkeypatch):
+    (folder := tmp_path / "installed").mkdir()
+    monkeypatch.setattr(model_downloads, "COMMAND", [sys.executable, "-c", INSTALLING_FOR_EVER, str(folder)])
+    download = model_downloads.Download("sd21")
+    while download.is_running and not download.describe()["text"].startswith("Installing (0:0"):
+        time.sleep(0.02)
+    assert list(folder.iterdir())
+    download.stop()
+    download.wait()
+    assert not list(folder.iterdir()) and not download.error
+
+
+def test_the_face_models_are_pulled_and_checked_like_the_others(hub, monkeypatch):
+    for name in faces.HASHES:
+        (hub.root / name).write_text(name)
+        monkeypatch.setitem(faces.URLS, name, f"{hub.address}/{name}")
+        monkeypatch.setitem(faces.HASHES, name, hash_file(hub.root / name, as_blob=False))
+    assert find_row("faces")["state"] == "absent" and "faces" not in [model.name for model in list_models()]
+    steps = []
+    pull_model("faces", lambda done, total: steps.append(done == total))
+    assert steps == [False, False, True] and not verify_model("faces").problems
+    assert find_row("faces")["verdict"]["passed"] and not find_row("faces")["is_upscaler"]

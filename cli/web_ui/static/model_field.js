@@ -6,6 +6,11 @@ import * as settings from './settings.js';
 const OSEDIFF = 'sd21';
 const MAIN = ['lite-x2-small', 'auto', 'best', OSEDIFF];
 const MORE = '';
+/** Why another model may run in the place of Standard. */
+const SUBSTITUTES = new Map([
+  ['OSEDiff', 'because it is installed and there is a GPU'],
+  ['Faithful', 'as the preset asks'],
+]);
 
 const about = element('span');
 const offer = element('span');
@@ -103,8 +108,8 @@ function describeChosen(runs) {
   const model = find(chosen);
   if (!model || model.is_file) return [];
   const running = chosen === 'auto' && find(runs);
-  if (running && running.label !== model.label) {
-    const why = runs === OSEDIFF ? 'because it is installed and there is a GPU' : 'as the preset asks';
+  const why = running && SUBSTITUTES.get(running.label);
+  if (why) {
     return [element('strong', model.label), ` – Runs ${running.label} for this file, ${why}. ${describe(running)}`];
   }
   return [element('strong', nameOf(model)), ` – ${describe(model)}`];

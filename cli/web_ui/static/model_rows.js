@@ -39,7 +39,7 @@ function fillNeeds(list, needs) {
     item.dataset.met = need.is_met;
     return item;
   });
-  if (items.length) items.unshift(element('li', 'Needs, and what this machine has:'));
+  if (items.length) items.unshift(element('li', 'Needs (✓ this machine has it):'));
   list.replaceChildren(...items);
 }
 
