@@ -9,7 +9,7 @@ import pytest
 
 from image_core.models.published import KNOWN
 from tests.support import published_files
-from tests.support.browser import LONG_MS, button, control, looking, serving, shown_in
+from tests.support.browser import LONG_MS, box, button, control, looking, serving, shown_in
 
 pytestmark = pytest.mark.browser
 WEIGHTS = "osediff.pkl"
@@ -87,6 +87,9 @@ def test_osediff_is_offered_downloaded_across_a_restart_and_checked(chromium, pu
         shown_in(row, "80 kB of ")
         button(page, "Resume OSEDiff").click()
         shown_in(row, "Failed its check: the result", LONG_MS)  # its weights are random
+        verdict = row.locator(".status").bounding_box()
+        visible = box(page, "#model-list")
+        assert verdict["y"] + verdict["height"] <= visible["y"] + visible["height"]
         assert list_ranges(published) == ["", "bytes=40000-", "bytes=60000-", "bytes=80000-"]
         page.reload()
         button(page, "Browse").click()

@@ -25,11 +25,11 @@ export function fillRow(row, model, activity, actions) {
   box.ariaLabel = `Compare ${label}`;
   box.hidden = !model.is_upscaler;
   fillNeeds(row.querySelector('.needs'), model.needs ?? []);
-  fillStatus(row.querySelector('.status'), describeStatus(model, activity));
   fillBar(row.querySelector('progress'), label, activity);
   fillButton(row.querySelector('.action'), model, chooseAction(model, activity, actions));
   const canCheck = model.state === 'installed' && !activity && Boolean(model.caution || model.verdict || model.failure);
   fillButton(row.querySelector('.check'), model, canCheck ? { text: 'Check', run: actions.pull } : null);
+  fillStatus(row, describeStatus(model, activity));
 }
 
 function fillNeeds(list, needs) {
@@ -53,10 +53,14 @@ function describeStatus(model, activity) {
   return { kind: 'idle', text: kept };
 }
 
-function fillStatus(line, { kind, text }) {
+function fillStatus(row, { kind, text }) {
+  const line = row.querySelector('.status');
+  const isNews = line.dataset.kind !== kind;
   line.dataset.kind = kind;
   line.ariaLive = kind === 'busy' ? 'off' : 'polite';  // progress changes too often to be read out
   setText(line, text);
+  // the row has grown, perhaps beyond the edge of the list
+  if (isNews && row.contains(document.activeElement)) row.scrollIntoView({ block: 'nearest' });
 }
 
 function fillBar(bar, label, activity) {
