@@ -47,7 +47,8 @@ OWN_OR_ABSENT = ("size", "audio", "keep_date", "fps", "shots", "allow_damaged")
     "--output",
     type=click.Path(path_type=Path),
     metavar="FOLDER",
-    help="Folder of the results.  [default: SOURCE_restored; for files or several sources, restored]",
+    help="Folder of the results, or one earlier result to redo.  "
+    "[default: SOURCE_restored; for files or several sources, restored]",
 )
 @option(OUTPUT, "--dry-run", is_flag=True, help="Only print the plan and the equivalent commands.")
 @option(

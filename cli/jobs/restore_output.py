@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from cli.jobs.batch_output import Cost, print_json, show_costs, sum_costs
 from cli.jobs.progress import ImageProgress, JsonVideoPrinter, VideoPrinter
+from cli.jobs.restore_hints import format_hints, shorten_command
 from cli.printing import say, write
 from cli.units import clock, format_count, size_of
 from cli.verbosity import create_reporter
@@ -78,8 +79,6 @@ class RestorePrinter(Listener):
         write(f"{item.name}: {item.summary}")
         if item.replaces:
             write(f"    {item.replaces}")
-        for option, reason in item.suggestions:
-            write(f"    {reason}; try: {join_arguments([*item.redo, *option.split()])}")
         for note in item.notes:
             write(f"    note: {note}")
 
@@ -95,6 +94,10 @@ class RestorePrinter(Listener):
         show_costs([Cost(item.seconds, item.bytes) for item in waiting], plan.free_bytes)
         if any(item.model == DEFAULT_MODEL for item in waiting):
             write(f"For more detail, which takes longer, {advise_best()}")
+        if hints := list(format_hints(waiting)):
+            write("")
+            for line in hints:
+                write(line)
         if self.dry_run:
             show_commands(waiting)
 
@@ -142,7 +145,7 @@ def describe_state(item: "RestoreItem") -> str:
     """Return why a file is not restored, and the command that replaces only its result if that is what it takes."""
     if item.state == MADE_EARLIER:
         return STATES[item.state]
-    advice = f"; to replace it: {join_arguments(item.redo)}" if item.needs_overwrite else ""
+    advice = f"; to replace it: {join_arguments(shorten_command(item.redo))}" if item.needs_overwrite else ""
     return f"{STATES[item.state]}: {item.summary}{advice}"
 
 

@@ -173,20 +173,24 @@ def read_frame(source: AnyPath, at_s: float | Fraction = 0.0) -> ImageArray:
         return to_eight_bit(read_image(path).flattened)
     if not path.exists():
         raise MediaError(f"{path}: no such file")
-    start_s = to_fraction(at_s)
+    return read_video_frame(path, to_fraction(at_s), VideoOptions())
+
+
+def read_video_frame(path: Path, start_s: Fraction, options: VideoOptions) -> ImageArray:
+    """Do as `read_frame`, with the crop and the aspect ratio of the options. Raises MediaError."""
     with suppress(MediaError):
-        for frame in frames_from(path, start_s):
+        for frame in frames_from(path, start_s, options):
             return frame
     # the time may lie within the last frame, which began before it
-    last = deque(frames_from(path, max(Fraction(0), start_s - LONGEST_FRAME_S)), maxlen=1)
+    last = deque(frames_from(path, max(Fraction(0), start_s - LONGEST_FRAME_S), options), maxlen=1)
     if not last:
-        raise MediaError(f"{path}: shows nothing at {float(at_s):g} s")
+        raise MediaError(f"{path}: shows nothing at {float(start_s):g} s")
     return last[0]
 
 
-def frames_from(path: Path, start_s: Fraction) -> Iterator[ImageArray]:
+def frames_from(path: Path, start_s: Fraction, options: VideoOptions) -> Iterator[ImageArray]:
     """Yield the frames of a video or folder from a time on, as `read_frame` returns them. Raises MediaError."""
-    source = open_source(path, VideoOptions(start_s=start_s, deinterlace="off"))[0]
+    source = open_source(path, replace(options, start_s=start_s, deinterlace="off"))[0]
     info = source.info
     size = square_size(info.height, info.width, info.sample_aspect_ratio)
     images = (flatten_picture(frame.image, frame.alpha, info.color) for frame in source.frames())

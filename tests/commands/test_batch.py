@@ -220,7 +220,7 @@ def test_overwrite_moves_an_edited_result_aside_and_says_so_first(family, suffix
     plan = invoke(*words, "--dry-run").stdout
     assert f"a (edited){suffix}" in plan
     assert "replaces b.png" in plan
-    assert "model fast" in plan
+    assert "model Fast" in plan
     assert Path(f"out/a{suffix}").read_bytes() == edited
     assert "2 restored" in invoke(*words).stdout
     assert Path(f"out/a (edited){suffix}").read_bytes() == edited
@@ -257,7 +257,7 @@ def test_advice_for_one_file_is_a_command_for_that_file(family):
     write_video(family / "Tapes/tape.mkv", [0], size=(480, 720), codec="ffv1")
     write_clip(family / "phone.mp4", (64, 48))
     words = "restore", family, "--model", "none", "--scale", "1"
-    command = invoke(*words, "--dry-run").stdout.partition("try: osediff-video ")[2].splitlines()[0]
+    command = invoke(*words, "--dry-run").stdout.partition("widescreen; try:\n    osediff-video ")[2].splitlines()[0]
     events = [json.loads(line) for line in invoke(*shlex.split(command), "--dry-run", "--json").stdout.splitlines()]
     assert [(Path(event["target"]), event["settings"]["aspect"]) for event in events[:-1]] == [
         (family.with_name("Family_restored") / "Tapes/tape.mp4", "16:9")

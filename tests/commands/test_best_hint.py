@@ -81,5 +81,5 @@ def test_the_report_names_best_while_a_result_lacks_it_and_earlier_results_still
     write_photo(tmp_path / "Family/b.png", 16, 16)
     assert [item.state for item in restore("Family").items] == ["finished", "done"]
     report = restore("Family", model="best", overwrite=True).page.read_text(encoding="utf-8")
-    assert report.count("Model: best") == 2
+    assert report.count("Model: Best") == 2
     assert "--model best --overwrite," not in report

@@ -10,10 +10,12 @@ from pathlib import Path
 
 import pytest
 
-from osediff_video import Restorer, find_sources, restore
+from osediff_video import RestoreItem, Restorer, find_sources, restore
 from tests.commands.test_restore import invoke, write_clip, write_photo
+from tests.support.media_files import write_video
 
 pytestmark = pytest.mark.integration
+FADED = "--restore-color", "the colours look faded"
 
 
 def keep_both(source, name, **arguments):
@@ -76,3 +78,49 @@ def test_the_report_redoes_exactly_the_result_above_its_command(family, monkeypa
 
     refused = invoke("restore", write_clip(family / "b.mkv"), "-o", "out/a.jpg", "--overwrite")
     assert "is the result of one photo" in refused.output
+
+
+def test_a_model_has_one_name_and_its_results_count_under_any(family):
+    source = write_photo(family / "a.jpg")
+    restore(family, "out", model="lite-x2-small", settings={"scale": 1.0})
+    keep_both(source, "a (Standard).jpg")
+    assert check(source, model="fast", settings={"scale": 1.0}) == ("finished", "a.jpg")
+    assert check(source, model="standard") == ("finished", "a (Standard).jpg")
+    assert re.findall(r"Model: (.*)\.", Path("out/restore-report.html").read_text()) == ["Standard", "Fast"]
+    said = invoke("restore", family, "-o", "out", "--restore-color", "--crf", 20, "--dry-run").stdout
+    assert "other options (model Fast, --scale 1, without --restore-color 1);" in said
+
+
+def test_followed_hints_count_as_finished_and_other_options_are_named(family, monkeypatch):
+    monkeypatch.setattr("osediff_video.workflow.restore.earlier.suggest_look_options", lambda _: [FADED])
+    source = write_photo(family / "a b.jpg")
+    write_photo(family / "Album/-c.jpg", 26)
+    plain = "restore", "Family", "-o", "out", "--model", "none"
+    plan, _, hints = invoke(*plain).stdout.partition("The colours look faded; try:\n")
+    assert "2 photographs ->" in plan
+    command = shlex.split(hints.splitlines()[0])
+    assert command[2:8] == ["Family/Album/-c.jpg", "Family/a b.jpg", "-o", "out", "--root", "Family"]
+    assert check(source, model="none", settings={"restore_color": 1.0})[0] == "skipped"
+    assert "2 restored" in invoke(*command[1:]).stdout
+    assert "2 finished" in invoke(*plain, "--overwrite").stdout
+    assert check(source, model="none", settings={"restore_color": 1.0})[0] == "finished"
+    assert "other options (--restore-color 1)" in invoke(*plain, "--restore-color", 0).stdout
+    assert "other options (without --scale 2)" in invoke(*plain, "--scale", 2).stdout
+    invoke(*plain, "--restore-color", 0.5, "--overwrite")
+    assert "other options (--restore-color 0.5)" in invoke(*plain).stdout
+
+
+def test_a_hint_for_a_video_counts_without_an_earlier_result_but_another_option_does_not(family):
+    source = write_video(family / "tape.mkv", [0], size=(480, 720), codec="ffv1")
+    plain = {"scale": 1.0, "crop": "64x48+0+0"}
+    restore(family, "out", model="none", settings=plain | {"aspect": "16:9", "deflicker": True})
+    assert check(source, model="none", settings=plain | {"deflicker": True})[0] == "finished"
+    (item,) = restore(family, "out", model="none", settings=plain, dry_run=True).items
+    assert item.summary.endswith("other options (--deflicker)")
+
+
+def test_the_report_lists_a_failed_file_under_the_name_of_its_source(family):
+    restore(write_photo(family / "a.jpg"), "out", model="none")
+    failed = RestoreItem(family / "Tapes/<b>.mov", "Tapes/<b>.mp4", state="failed", summary="<i> is no video")
+    page = Restorer("out").write_page([failed]).read_text()
+    assert "Tapes/&lt;b&gt;.mov: <span>&lt;i&gt; is no video" in page

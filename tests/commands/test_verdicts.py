@@ -297,13 +297,12 @@ def test_what_a_source_rules_out_gets_one_verdict(job, monkeypatch, write, setti
     verdicts["segments"] = judge(partial(run_command, "upscale in.mkv --segments 0", "fast", settings))[0]
     plan = osediff_video.probe("in.mkv", video=replace(video, shots=None))
     [verdicts["web UI"]] = osediff_video.chosen_model(plan, options, model="fast", video=video).refusals
-    # these two load one model for all files before they look at any; frames in memory have no tags
+    # restore is asked below; watch loads its model before any file arrives; frames in memory have no tags
     early = {name: given for name, given in verdicts.items() if not name.startswith(("restore", "watch", "frames"))}
     assert {name: refusal in str(given) for name, given in early.items()} == dict.fromkeys(early, True)
 
-    restorer = osediff_video.Restorer("out", model="fast", settings=settings)
-    for item in osediff_video.find_sources(["in.mkv", "in.png"] if video == VideoOptions() else "in.mkv", "out"):
-        planned = restorer.plan(item)
+    sources = ["in.mkv", "in.png"] if video == VideoOptions() else "in.mkv"
+    for planned in osediff_video.restore(sources, "out", model="fast", settings=settings).items:
         assert planned.state == "failed" and refusal in planned.summary
 
 

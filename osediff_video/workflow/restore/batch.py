@@ -11,6 +11,7 @@ from image_core.arguments import AnyPath, check_arguments
 from image_core.errors import MediaError, OutputError
 from image_core.options import Engine, Precision
 from osediff_video.chain import list_image_stages
+from osediff_video.resolve.source import judge_source
 from osediff_video.run import Progress
 from osediff_video.suffixes import is_photo, is_video
 from osediff_video.target import find_existing
@@ -21,6 +22,7 @@ from osediff_video.workflow.restore.files import choose_output, find_sources, li
 from osediff_video.workflow.restore.item import RestoreItem, RestoreResult
 from osediff_video.workflow.restore.records import find_output
 from osediff_video.workflow.restore.restorer import Restorer
+from osediff_video.workflow.restore.settings import Settings
 
 MOST_DECODED_PHOTOS = 50  # with more, the plan reads only headers
 
@@ -119,13 +121,20 @@ def plan_items(restorer: Restorer, found: Sequence[RestoreItem], updated: Update
     has_no_video = not any(item.kind == "video" and item.state == "found" for item in found)
     any_size = replace(asked.video, size="auto")
     restorer.runner.verdicts.check(Task(Path(), Path(), has_no_video, asked.model_name, asked.image, any_size))
-    list_image_stages(restorer.load_model(asked.model_name))
+    if not all(is_refused(item, asked) for item in found if item.state == "found"):
+        list_image_stages(restorer.load_model(asked.model_name))
     quick = sum(item.kind == "photo" for item in found) > MOST_DECODED_PHOTOS
     items = []
     for item in found:
         items.append(restorer.plan(item, quick=quick))
         updated(items[-1])
     return RestoreResult(restorer.output, tuple(items), measure_free_bytes(restorer.output))
+
+
+def is_refused(item: RestoreItem, asked: Settings) -> bool:
+    """Return whether an option does not suit a source, so that it needs no model."""
+    video = asked.video if item.kind == "video" else None
+    return any(judge_source(item.source, item.target, asked.image, video))
 
 
 def run_plan(

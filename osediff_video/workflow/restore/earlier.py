@@ -21,12 +21,14 @@ from osediff_video.workflow.look_advice import suggest_look_options
 from osediff_video.workflow.probe import read_frame
 from osediff_video.workflow.restore import records
 from osediff_video.workflow.restore.choice import drop_decided
+from osediff_video.workflow.restore.comparing import Comparison
 from osediff_video.workflow.restore.files import is_result
+from osediff_video.workflow.restore.hints import list_video_hints, select_followed
 from osediff_video.workflow.restore.item import RestoreItem
 from osediff_video.workflow.restore.matching import Match, Matcher
 from osediff_video.workflow.restore.records import Record
 from osediff_video.workflow.restore.redo import convert_paths, make_relative
-from osediff_video.workflow.restore.settings import Settings
+from osediff_video.workflow.restore.settings import SPECS, Settings, list_words
 from osediff_video.workflow.restore.videos import list_losses
 
 
@@ -41,8 +43,8 @@ class FolderRecords(Records):
     def __init__(self, output: Path, asked: Settings) -> None:
         self.output = output
         self.asked = asked
+        self.comparison = Comparison(asked)
         self.matcher = Matcher(output, self._has_settings)
-        self.fingerprints = {is_photo: asked.compute_fingerprint(is_photo) for is_photo in (False, True)}
 
     def find(self, task: Task, load: Callable[[], Upscaler]) -> Earlier | None:  # noqa: ARG002 - as in Records
         assert isinstance(task, RestoreTask)
@@ -59,8 +61,9 @@ class FolderRecords(Records):
         if target.stat().st_size != record.bytes or (is_edited and record.result_hash):
             return Earlier(target, "skipped", "was edited since it was restored", is_edited=True)
         if not self._has_settings(record, task.item):
-            model = f" (model {record.model})" if record.model else ""
-            return Earlier(target, "skipped", f"was restored earlier with other options{model}", is_edited)
+            differences = ", ".join(self.comparison.list_differences(record, task.is_image))
+            details = f" ({differences})" if differences else ""
+            return Earlier(target, "skipped", f"was restored earlier with other options{details}", is_edited)
         return Earlier(target, "skipped" if task.overwrite and task.restart else MADE_EARLIER, is_edited=is_edited)
 
     def recognise(self, task: Task) -> Origin:
@@ -78,10 +81,16 @@ class FolderRecords(Records):
         if task.is_image:
             record_image(task.target, written, content=result_hash)
         item = task.item
+        if task.is_image:
+            suggestions = suggest_for_photo(item)
+            hints = [hint for hint, _ in suggestions]
+        else:
+            suggestions = item.suggestions
+            hints = list_video_hints(task, self.asked)
         record = Record(
             task.target.relative_to(self.output).as_posix(),
             item.summary,
-            suggest_for_photo(item, self.asked) if task.is_image else item.suggestions,
+            drop_decided(suggestions, self.asked),
             list_notes(item, outcome),
             0.0 if task.is_image else probe(written).duration_s or 0.0,
             records.stamp_source(task.source),
@@ -95,8 +104,9 @@ class FolderRecords(Records):
             result_signature="" if task.is_image else compute_signature([written]),
             model=name_model(item.model, outcome.model),
             redo=convert_paths(item.redo, partial(make_relative, folder=self.output)),
+            followed=select_followed([*self._list_earlier_hints(task), *hints], self.asked),
         )
-        records.locate_part(self.output, task.target, "after.jpg").unlink(missing_ok=True)  # of a replaced result
+        records.remove_pictures(self.output, task.target)
         records.write_record(self.output, record)
 
     def match(self, task: Task) -> Match:
@@ -105,7 +115,15 @@ class FolderRecords(Records):
         return self.matcher.match(task.item, task.target)
 
     def _has_settings(self, record: Record, item: RestoreItem) -> bool:
-        return record.fingerprint == self.fingerprints[item.kind == "photo"]
+        return self.comparison.has_settings(record, item.kind == "photo")
+
+    def _list_earlier_hints(self, task: Task) -> list[str]:
+        """Return what was suggested for the result that is replaced, perhaps by another release."""
+        record = records.read_record(records.locate_part(self.output, task.target, "record.json"))
+        if record is None or not record.is_of(task.source):
+            return []
+        followed = (" ".join(list_words(name, value)) for name, value in record.followed if name in SPECS)
+        return [*followed, *(hint for hint, _ in record.suggestions)]
 
     def _judge_unrecorded(self, task: Task) -> Earlier | None:
         target = task.target
@@ -122,13 +140,13 @@ class FolderRecords(Records):
 
 
 def name_model(asked: str, used: str) -> str:
-    """Return a model as users know it, with the network that it stood for."""
+    """Return a model as records store it, with the network that it stood for."""
     name = "standard" if asked.startswith("auto") else Path(asked).name
     return name if name == used else f"{name}, {used}"
 
 
-def suggest_for_photo(item: RestoreItem, asked: Settings) -> tuple[tuple[str, str], ...]:
-    return drop_decided(suggest_look_options([read_frame(item.source)]), asked)
+def suggest_for_photo(item: RestoreItem) -> tuple[tuple[str, str], ...]:
+    return tuple(suggest_look_options([read_frame(item.source)]))
 
 
 def list_notes(item: RestoreItem, outcome: Outcome) -> tuple[str, ...]:

@@ -28,7 +28,8 @@ class RestoreItem:
     duration_s: length of a restored video.
     replaces: a sentence on the earlier result that it will replace.
     needs_overwrite: only an earlier result keeps it from being restored.
-    redo: the words of the `restore` command for this file alone, with `--overwrite`; add a suggestion to it.
+    redo: the words of the `restore` command for this file alone, with `--overwrite`; add a suggestion to it. Its
+        output is the result itself if that has another name.
     is_named: the user has chosen the target, so a result under another name does not count.
     """
 

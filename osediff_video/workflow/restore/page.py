@@ -1,8 +1,9 @@
-"""Write the report: a local HTML page without scripts, with each result before and after."""
+"""Write the report: a local HTML page with each result before and after."""
 
 import os
 import re
 from collections.abc import Iterator, Sequence
+from functools import partial
 from html import escape
 from pathlib import Path
 from urllib.parse import quote
@@ -10,49 +11,28 @@ from urllib.parse import quote
 from image_core.errors import OutputError
 from image_core.models.catalogue import advise_best
 from image_core.storage.files import replacing
+from osediff_video.model_labels import label_model
 from osediff_video.quoting import join_arguments
 from osediff_video.sources.folder import natural_order
 from osediff_video.workflow.restore.item import RestoreItem
-from osediff_video.workflow.restore.records import FOLDER, Record, locate_part, read_records
-from osediff_video.workflow.restore.redo import aim_at_result
+from osediff_video.workflow.restore.pictures import BROWSER_IMAGES
+from osediff_video.workflow.restore.records import (
+    AFTER,
+    BEFORE,
+    FOLDER,
+    FULL_AFTER,
+    FULL_BEFORE,
+    Record,
+    locate_part,
+    read_records,
+)
+from osediff_video.workflow.restore.redo import aim_at_result, convert_paths, make_relative
+from osediff_video.workflow.restore.settings import DEFAULT_MODEL, SPECS
 
 NAME = "restore-report.html"
+STATIC = Path(__file__).parent / "static"
 MOST_UNFOLDED = 8
-STYLE = """\
-:root { color-scheme: dark; }
-body { max-width: 1160px; margin: 0 auto; padding: 24px 16px; background: #161718; color: #e8eaec;
-  font: 15px/1.45 system-ui, sans-serif; overflow-wrap: anywhere; }
-h1 { margin: 0; font-size: 24px; }
-h2 { margin: 0; font-size: 17px; }
-p, ul { margin: 4px 0; }
-a { color: #2dd4bf; }
-code { padding: 1px 5px; border-radius: 4px; background: #303336; color: #e8eaec; }
-article, details { margin-top: 16px; padding: 12px 16px; border-radius: 8px; background: #202224; }
-summary { cursor: pointer; font-weight: 600; }
-article p::first-letter { text-transform: uppercase; }
-.note, header p, .skipped span { color: #a3a9af; }
-.suggestion { color: #f5c451; }
-.failed span { color: #ff9385; }
-.pair { display: grid; grid-template-columns: 1fr 1fr; gap: 8px; margin: 10px 0 4px; }
-figure { position: relative; margin: 0; }
-img { display: block; width: 100%; aspect-ratio: 4 / 3; object-fit: contain; border-radius: 4px; background: #000; }
-figcaption { position: absolute; top: 8px; left: 8px; padding: 0 8px; border-radius: 4px; background: #000b; }
-@media (max-width: 640px) { .pair { grid-template-columns: 1fr; } }
-"""
-HEAD = """\
-<!doctype html>
-<html lang="en">
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<title>{title}</title>
-<link rel="icon" href="data:,">
-<link rel="stylesheet" href="{folder}/style.css">
-<header>
-<h1>{title}</h1>
-<p>{count} restored. Click a name to open the result; the sources are unchanged.</p>
-<p>A suggested command redoes one file; run it in this folder, or accept the same hint in the web UI.</p>
-{advice}</header>
-"""
+HOW_TO_REDO = "<p>A suggested command redoes one result; run it in this folder, or accept the hint in the web UI.</p>\n"
 
 
 def write_page(output: Path, others: Sequence[RestoreItem]) -> Path | None:
@@ -63,12 +43,16 @@ def write_page(output: Path, others: Sequence[RestoreItem]) -> Path | None:
         return None
     count = "1 file" if len(records) == 1 else f"{len(records)} files"
     advice = format_advice(records)
+    if any(record.suggestions for record in records) or any(item.needs_overwrite for item in others):
+        advice = HOW_TO_REDO + advice
+    head = (STATIC / "head.html").read_text(encoding="utf-8")
     try:
-        (output / FOLDER / "style.css").write_text(STYLE, encoding="utf-8")
+        for name in ("style.css", "viewer.js"):
+            (output / FOLDER / name).write_bytes((STATIC / name).read_bytes())
         # a name may not be valid UTF-8
         with replacing(output / NAME) as part, part.open("w", encoding="utf-8", errors="replace") as file:
-            file.write(HEAD.format(title=escape(output.name), folder=FOLDER, count=count, advice=advice))
-            file.writelines(format_others(others))
+            file.write(head.format(title=escape(output.name), folder=FOLDER, count=count, advice=advice))
+            file.writelines(format_others(output, others))
             for record in records:
                 file.writelines(format_record(output, record))
         return output / NAME
@@ -78,37 +62,64 @@ def write_page(output: Path, others: Sequence[RestoreItem]) -> Path | None:
 
 def format_advice(records: Sequence[Record]) -> str:
     """Return a paragraph that names the model `best`, if the standard model made a result."""
-    if not any(record.model.startswith("standard") for record in records):
+    standard = label_model(DEFAULT_MODEL)
+    if not any(record.model_label == standard for record in records):
         return ""
     steps = re.sub("`(.*)`", r"<code>\1</code>", escape(advise_best()))
-    return f"<p>For more detail than the standard model gives, {steps} --overwrite, or choose Best in the web UI.</p>\n"
+    return f"<p>For more detail than {standard} gives, {steps} --overwrite, or choose Best in the web UI.</p>\n"
 
 
-def format_others(items: Sequence[RestoreItem]) -> Iterator[str]:
+def format_others(output: Path, items: Sequence[RestoreItem]) -> Iterator[str]:
     if not items:
         return
     yield "<details open>" if len(items) <= MOST_UNFOLDED else "<details>"
     yield f"<summary>{len(items)} not restored</summary><ul>\n"
     for item in items:
+        name = (Path(item.name).parent / item.source.name).as_posix()
         reason = "not finished; repeat the command to resume" if item.state == "planned" else item.summary
-        advice = f". To replace it: <code>{escape(join_arguments(item.redo))}</code>" if item.needs_overwrite else ""
-        yield f'<li class="{item.state}">{escape(item.name)}: <span>{escape(reason)}</span>{advice}</li>\n'
+        advice = ""
+        if item.needs_overwrite:
+            command = convert_paths(item.redo, partial(make_relative, folder=output))
+            advice = f". To replace it: <code>{escape(join_arguments(command))}</code>"
+        yield f'<li class="{item.state}">{escape(name)}: <span>{escape(reason)}</span>{advice}</li>\n'
     yield "</ul></details>\n"
 
 
 def format_record(output: Path, record: Record) -> Iterator[str]:
-    yield f'<article><h2><a href="./{quote(os.fsencode(record.target))}">{escape(record.target)}</a></h2>\n'
-    model = f" Model: {escape(record.model)}." if record.model else ""
+    yield f'<article><h2><a href="{link_result(record)}">{escape(record.target)}</a></h2>\n'
+    model = f" Model: {escape(record.model_label)}." if record.model else ""
     yield f"<p>{escape(record.summary)}.{model}</p>\n"
+    yield from format_pair(output, record)
     for option, reason in record.suggestions:
         command = join_arguments([*aim_at_result(record), *option.split()])
         yield f'<p class="suggestion">{escape(reason)}. Try <code>{escape(command)}</code></p>\n'
     for note in record.notes:
         yield f'<p class="note">{escape(note)}</p>\n'
-    yield '<div class="pair">\n'
-    for caption in ("Before", "After"):
-        picture = locate_part(output, output / record.target, f"{caption.lower()}.jpg")
-        if picture.is_file():
-            image = f'<img loading="lazy" src="{FOLDER}/{picture.name}" alt="{caption}">'
-            yield f"<figure>{image}<figcaption>{caption}</figcaption></figure>\n"
-    yield "</div></article>\n"
+    yield "</article>\n"
+
+
+def format_pair(output: Path, record: Record) -> Iterator[str]:
+    """Yield the previews of a result, each with the address of its full picture for the zoom."""
+    target = output / record.target
+
+    def link(part: str) -> str:
+        path = locate_part(output, target, part)
+        return f"{FOLDER}/{path.name}" if path.is_file() else ""
+
+    full_before = link(FULL_BEFORE)
+    full_after = link(FULL_AFTER)
+    is_shown = target.suffix.lower() in BROWSER_IMAGES
+    if not full_after and is_shown and target.stat().st_size == record.bytes:  # an edit may have cropped it
+        full_after = link_result(record)
+    is_shifted = not full_before and SPECS["stabilize"].stage in record.summary  # as earlier releases stored it
+    yield '<div class="pair apart">\n' if is_shifted else '<div class="pair">\n'
+    for caption, preview, full in (("Before", link(BEFORE), full_before), ("After", link(AFTER), full_after)):
+        if preview:
+            zoom = f' data-full="{full}"' if full else ""
+            image = f'<img loading="lazy" src="{preview}"{zoom} alt="{caption}">'
+            yield f'<figure class="{caption.lower()}">{image}<figcaption>{caption}</figcaption></figure>\n'
+    yield "</div>\n"
+
+
+def link_result(record: Record) -> str:
+    return f"./{quote(os.fsencode(record.target))}"

@@ -1,6 +1,6 @@
-"""Keep a record and two pictures of each result, for resuming and for the report.
+"""Keep a record of each result, for resuming and for the report.
 
-They lie in the output folder, so they stay valid when its drive is mounted elsewhere.
+Records and their pictures lie in the output folder, so they stay valid when its drive is mounted elsewhere.
 """
 
 import ctypes
@@ -12,19 +12,18 @@ import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from PIL import Image
-
-from image_core.errors import OseDiffError
 from image_core.storage.files import sha256, write_whole
 from osediff_video.job.identity import compute_signature
-from osediff_video.options import VideoOptions
-from osediff_video.workflow.probe import read_frame
-from osediff_video.workflow.restore.item import RestoreItem
+from osediff_video.model_labels import label_model
 
 FOLDER = ".report"  # hidden, so that a TV's slide show leaves it out
-PICTURE_SIZE = 1120, 840
+BEFORE = "before.jpg"
+AFTER = "after.jpg"
+FULL_BEFORE = "before-full.jpg"  # since 0.10.0, which also crops the source as the job did
+FULL_AFTER = "after-full.png"  # only where a browser cannot show the result itself
+PICTURES = AFTER, BEFORE, FULL_BEFORE, FULL_AFTER
 SAMPLE_BYTES = 1 << 16
 
 
@@ -35,7 +34,8 @@ class Record(NamedTuple):
     source_hash, result_hash: of all bytes; a video's source has none, so that it need not be read.
     source_signature, result_signature: of a video, as `compute_signature` returns them.
     source_path: below the folder that was named. redo: as in `RestoreItem`, for use in the output folder.
-    Release 0.8.0 wrote the fields up to source_hash.
+    model: as asked, and the network that it stood for. followed: names and values of options that were suggested.
+    Release 0.8.0 wrote the fields up to source_hash, and 0.9.0 those up to redo.
     """
 
     target: str
@@ -54,6 +54,13 @@ class Record(NamedTuple):
     result_signature: str = ""
     model: str = ""
     redo: tuple[str, ...] = ()
+    followed: tuple[tuple[str, Any], ...] = ()
+
+    @property
+    def model_label(self) -> str:
+        """Return the model as people see it; "standard" may have stood for another."""
+        asked, _, used = self.model.partition(", ")
+        return label_model(used if used and asked == "standard" else asked)
 
     def is_of(self, source: Path) -> bool:
         """Return whether the source has the recorded content, whatever its name and date. Raises OSError."""
@@ -82,7 +89,7 @@ class Record(NamedTuple):
 
 
 def locate_part(output: Path, target: Path, part: str) -> Path:
-    """Return the path of a result's record.json, before.jpg or after.jpg."""
+    """Return the path of a result's record.json, or of one of its `PICTURES`."""
     key = hashlib.sha256(os.fsencode(target.relative_to(output).as_posix())).hexdigest()[:16]
     return output / FOLDER / f"{key}-{part}"
 
@@ -107,32 +114,25 @@ def write_record(output: Path, record: Record) -> None:
     (output / FOLDER).mkdir(exist_ok=True)
     if sys.platform == "win32":  # where a dot hides nothing
         ctypes.windll.kernel32.SetFileAttributesW(str(output / FOLDER), stat.FILE_ATTRIBUTE_HIDDEN)
-    write_whole(locate_part(output, output / record.target, "record.json"), json.dumps(record._asdict()))
+    text = json.dumps(record._asdict(), default=str)  # as in the fingerprint
+    write_whole(locate_part(output, output / record.target, "record.json"), text)
 
 
 def move_record(output: Path, record: Record, target: Path) -> None:
     """Let a record follow its result to a new name. Raises OSError."""
+    remove_pictures(output, target)
     write_record(output, record._replace(target=target.relative_to(output).as_posix()))
-    for part in ("record.json", "before.jpg", "after.jpg"):
-        locate_part(output, output / record.target, part).unlink(missing_ok=True)
+    former = output / record.target
+    for part in PICTURES:
+        with suppress(FileNotFoundError):
+            locate_part(output, former, part).replace(locate_part(output, target, part))
+    locate_part(output, former, "record.json").unlink(missing_ok=True)
 
 
-def write_pictures(output: Path, item: RestoreItem, target: Path, options: VideoOptions) -> None:
-    """Store the same moment of the source and the result, unless that is done. Raises OSError."""
-    after = locate_part(output, target, "after.jpg")
-    if after.is_file():
-        return
-    result_s = item.duration_s / 3
-    source_s = float(result_s / options.slowdown + (options.start_s or 0))
-    with suppress(OseDiffError):  # a damaged source may not be readable there; its result still counts
-        write_picture(item.source, source_s, locate_part(output, target, "before.jpg"))
-        write_picture(target, result_s, after)
-
-
-def write_picture(source: Path, at_s: float, path: Path) -> None:
-    image = Image.fromarray(read_frame(source, at_s))
-    image.thumbnail(PICTURE_SIZE, Image.Resampling.LANCZOS)
-    image.save(path, quality=90)
+def remove_pictures(output: Path, target: Path) -> None:
+    """Remove the pictures of a result that is replaced. Raises OSError."""
+    for part in PICTURES:
+        locate_part(output, target, part).unlink(missing_ok=True)
 
 
 def find_record(output: Path, target: Path) -> Record | None:
@@ -156,6 +156,7 @@ def read_record(path: Path) -> Record | None:
         record = Record(**json.loads(path.read_text(encoding="utf-8")))
         suggestions = tuple((str(option), str(reason)) for option, reason in record.suggestions)
         record = record._replace(suggestions=suggestions, notes=tuple(record.notes), redo=tuple(record.redo))
+        record = record._replace(followed=tuple((str(name), value) for name, value in record.followed))
         texts = [
             record.target,
             record.summary,

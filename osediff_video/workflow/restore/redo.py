@@ -28,6 +28,12 @@ def has_root(redo: Sequence[str]) -> bool:
     return len(redo) > ROOT and redo[ROOT - 1] == "--root"
 
 
+def list_options(redo: Sequence[str]) -> list[str]:
+    """Return the words between the paths of a command and its `--overwrite`."""
+    last_path = ROOT if has_root(redo) else OUTPUT
+    return list(redo[last_path + 1 : -1])
+
+
 def convert_paths(redo: Sequence[str], convert: Callable[[str], str]) -> tuple[str, ...]:
     """Return a command with its source, output and root converted."""
     places = (SOURCE, OUTPUT, ROOT) if has_root(redo) else (SOURCE, OUTPUT)
@@ -36,7 +42,7 @@ def convert_paths(redo: Sequence[str], convert: Callable[[str], str]) -> tuple[s
 
 def make_relative(path: str, folder: Path) -> str:
     """Return a path as a command in a folder takes it."""
-    with suppress(ValueError):  # another drive
+    with suppress(ValueError, OSError):  # another drive, or the current folder is gone
         return protect_path(relpath(path, folder))
     return path
 

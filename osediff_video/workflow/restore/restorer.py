@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from image_core.arguments import AnyPath, check_arguments
+from image_core.errors import OseDiffError
 from image_core.options import Engine, Precision
 from image_core.upscalers.interface import Upscaler
 from osediff_video.run import Progress
@@ -25,6 +26,7 @@ from osediff_video.workflow.restore.earlier import FolderRecords, RestoreTask, s
 from osediff_video.workflow.restore.files import make_absolute
 from osediff_video.workflow.restore.item import RestoreItem
 from osediff_video.workflow.restore.photos import choose_for_photo, takes_best
+from osediff_video.workflow.restore.pictures import write_pictures
 from osediff_video.workflow.restore.redo import build_redo
 from osediff_video.workflow.restore.settings import NO_PRESET, Settings
 from osediff_video.workflow.restore.videos import choose_for_video, list_losses
@@ -138,7 +140,7 @@ class Restorer:
             item = self._describe(item, choice, planned)
             item = replace(item, notes=(*item.notes, *check_sidecars(item.source, self.asked.video.strict)))
             if item.kind == "photo" and not quick:
-                item = replace(item, suggestions=suggest_for_photo(item, self.asked))
+                item = replace(item, suggestions=drop_decided(suggest_for_photo(item), self.asked))
         except FILE_ERRORS as error:
             return self._apply(item, describe_failure(checked.task, error))
         return item
@@ -208,7 +210,7 @@ class Restorer:
                 if self.output / record.target != task.target:
                     records.move_record(self.output, record, task.target)
             item = replace(item, notes=(*item.notes, *self._copy_sidecars(task, outcome.state == MADE_NOW)))
-            records.write_pictures(self.output, item, task.target, self.asked.video)
+            self._write_pictures(task, item.duration_s, outcome.state == MADE_NOW)
             return replace(item, state=outcome.state, seconds=outcome.seconds, bytes=task.target.stat().st_size)
         except FILE_ERRORS as error:
             return self._apply(item, describe_failure(task, error))
@@ -230,6 +232,14 @@ class Restorer:
                 raise
             return [f"its sidecar files cannot be copied ({error.strerror}); run the same command again"]
         return []
+
+    def _write_pictures(self, task: Task, duration_s: float, is_new: bool) -> None:
+        if records.locate_part(self.output, task.target, records.AFTER).is_file():
+            return
+        with suppress(OseDiffError):  # a damaged source may not be readable there; its result still counts
+            if not (is_new or task.is_image) and (choice := self._choose(task)):  # for the automatic crop
+                task = replace(task, video=choice.settings.video)
+            write_pictures(self.output, task, duration_s)
 
     def _check(self, item: RestoreItem) -> tuple[RestoreItem, Outcome]:
         checked = self.runner.check(self._build_task(item, self.asked))

@@ -1,0 +1,80 @@
+"""Compare the settings of an earlier result with those that are asked for now."""
+
+from dataclasses import replace
+from functools import cached_property
+
+from image_core.models.catalogue import BEST_FIRST, TIERS, installed, resolve_tier
+from osediff_video.model_labels import label_model
+from osediff_video.quoting import join_arguments
+from osediff_video.workflow.restore.records import Record
+from osediff_video.workflow.restore.redo import list_options
+from osediff_video.workflow.restore.settings import DEFAULT_MODEL, SPECS, Settings
+
+BACKEND_FLAGS = ("--device", "--precision", "--engine")
+
+
+class Comparison:
+    """Compare records with what the user gave."""
+
+    def __init__(self, asked: Settings) -> None:
+        self.asked = asked
+        self.fingerprints: dict[tuple[bool, str], set[str]] = {}
+
+    def has_settings(self, record: Record, is_photo: bool) -> bool:
+        """Return whether a result has the asked settings, apart from hints that it followed and they leave open."""
+        key = is_photo, repr(record.followed)
+        if key not in self.fingerprints:
+            hinted = self._add_followed(record)
+            named = (replace(hinted, model=name) for name in self._model_names)
+            self.fingerprints[key] = {settings.compute_fingerprint(is_photo) for settings in named}
+        return record.fingerprint in self.fingerprints[key]
+
+    def list_differences(self, record: Record, is_photo: bool) -> list[str]:
+        """Return what an earlier result had or lacked, such as "model Fast" and "without --despot"."""
+        if not record.redo:  # of release 0.8.0
+            return []
+        earlier = group_options(list_options(record.redo), is_photo)
+        asked = group_options(self._add_followed(record).list_given(), is_photo)
+        differences = []
+        has_other_label = record.model_label != label_model(self.asked.model_name)
+        is_same_model = earlier.get("--model") == asked.get("--model") or self._has_model(earlier)
+        if has_other_label and not is_same_model:
+            differences.append(f"model {record.model_label}")
+        if has_other_label or is_same_model:  # else only the option tells the two models apart
+            earlier.pop("--model", None)
+            asked.pop("--model", None)
+        differences += [join_arguments(words) for flag, words in earlier.items() if words != asked.get(flag)]
+        differences += [f"without {join_arguments(words)}" for flag, words in asked.items() if flag not in earlier]
+        return differences
+
+    def _has_model(self, options: dict[str, list[str]]) -> bool:
+        return options.get("--model", [DEFAULT_MODEL])[-1] in self._model_names
+
+    def _add_followed(self, record: Record) -> Settings:
+        return self.asked.complete({name: value for name, value in record.followed if name in SPECS})
+
+    @cached_property
+    def _model_names(self) -> set[str]:
+        """Return the names of the asked model, since the web UI and the command use different ones."""
+        models = {resolve_tier(self.asked.model_name)}
+        automatic = {"auto", DEFAULT_MODEL}
+        if models & automatic and BEST_FIRST[0] not in installed():
+            models = automatic
+        return {self.asked.model_name, *models, *(tier for tier in TIERS if resolve_tier(tier) in models)}
+
+
+def group_options(words: list[str], is_photo: bool) -> dict[str, list[str]]:
+    """Return the words of each option that shapes this kind of result, by its flag."""
+    ignored = {*BACKEND_FLAGS, *(spec.flag for spec in SPECS.values() if is_photo and not spec.images)}
+    options: dict[str, list[str]] = {}
+    flag = ""
+    for word in words:
+        if word.startswith("--"):
+            flag = read_flag(word)
+        options.setdefault(flag, []).append(word)
+    return {flag: group for flag, group in options.items() if flag not in ignored}
+
+
+def read_flag(word: str) -> str:
+    """Return "--despot" for "--no-despot", and "--device" for "--device=cpu"."""
+    return word.partition("=")[0].replace("--no-", "--", 1)

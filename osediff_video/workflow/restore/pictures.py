@@ -1,0 +1,98 @@
+"""Store the pictures of the report: the same moment and the same part of a source and its result."""
+
+import math
+from fractions import Fraction
+from pathlib import Path
+
+import cv2
+import numpy as np
+from PIL import Image
+
+from image_core.images import ImageArray, to_eight_bit
+from osediff_video.images.image_file import ImageFile, read_image
+from osediff_video.options import VideoOptions
+from osediff_video.sources.open import open_source
+from osediff_video.workflow.batch.task import Task
+from osediff_video.workflow.probe import read_video_frame
+from osediff_video.workflow.restore.records import AFTER, BEFORE, FULL_AFTER, FULL_BEFORE, locate_part
+
+PREVIEW_SIZE = 1120, 840
+LARGEST_JPEG = 65500, 65500
+BROWSER_IMAGES = (".jpg", ".jpeg", ".png", ".webp", ".avif")
+LEAD = Fraction(1, 10)  # of a frame, since containers round times
+TRACKED_SIDE_PX = 480
+LEAST_POINTS = 12
+
+
+def write_pictures(output: Path, task: Task, duration_s: float) -> None:
+    """Store previews, and the full pictures for the zoom. duration_s: of the result. Raises OSError or OseDiffError."""
+    if task.is_image:
+        result = read_image(task.target)
+        before = display_photo(read_image(task.source))
+        after = display_photo(result)
+        is_plain = result.alpha is None and not result.color.is_hdr
+        needs_copy = not (is_plain and task.target.suffix.lower() in BROWSER_IMAGES)
+    else:
+        before, after = read_frames(task, duration_s / 3)
+        needs_copy = True
+    write_jpeg(before, LARGEST_JPEG, locate_part(output, task.target, FULL_BEFORE))
+    if needs_copy:
+        Image.fromarray(after).save(locate_part(output, task.target, FULL_AFTER), compress_level=1)
+    write_jpeg(before, PREVIEW_SIZE, locate_part(output, task.target, BEFORE))
+    write_jpeg(after, PREVIEW_SIZE, locate_part(output, task.target, AFTER))  # last, as it stands for all
+
+
+def write_jpeg(picture: ImageArray, most_size: tuple[int, int], path: Path) -> None:
+    image = Image.fromarray(picture)
+    image.thumbnail(most_size, Image.Resampling.LANCZOS)
+    image.save(path, quality=92, subsampling="4:4:4")  # artifacts would flatter the result
+
+
+def display_photo(file: ImageFile) -> ImageArray:
+    """Return a photograph in the colours in which a browser shows its file."""
+    try:
+        return to_eight_bit(file.in_srgb().flattened)
+    except ValueError:  # a profile that cannot be applied
+        return to_eight_bit(file.flattened)
+
+
+def read_frames(task: Task, about_s: float) -> tuple[ImageArray, ImageArray]:
+    """Return a frame of the source, cropped as the job did, and the frame that was made of it."""
+    video = task.video
+    plain = VideoOptions(deinterlace="off")
+    rate = open_source(task.source, plain)[0].info.frame_rate
+    skipped = math.ceil((video.start_s or 0) * rate)
+    number = math.floor(about_s / video.slowdown * rate)  # a whole frame: the result may have one for each field
+    source_s = max(Fraction(0), (skipped + number - LEAD) / rate)
+    result_s = max(Fraction(0), (number - LEAD) / rate * Fraction(video.slowdown))
+    cropped = VideoOptions(crop=video.crop, aspect=video.aspect, detection=video.detection)
+    before = read_video_frame(task.source, source_s, cropped)
+    after = read_video_frame(task.target, result_s, plain)
+    if video.stabilize:
+        before = follow_camera(before, after)
+    return before, after
+
+
+def follow_camera(before: ImageArray, after: ImageArray) -> ImageArray:
+    """Return a source frame moved and zoomed as the stabilizer did; unchanged if too little can be tracked."""
+    height, width = before.shape[:2]
+    factor = min(1.0, TRACKED_SIDE_PX / max(height, width))
+    size = math.ceil(width * factor), math.ceil(height * factor)
+    start = reduce_frame(before, size)
+    end = reduce_frame(after, size)
+    corners = cv2.goodFeaturesToTrack(end, maxCorners=300, qualityLevel=0.01, minDistance=5)
+    if corners is None or len(corners) < LEAST_POINTS:
+        return before
+    origins, _, _ = cv2.calcOpticalFlowPyrLK(end, start, corners, corners.copy())
+    matrix, agrees = cv2.estimateAffinePartial2D(origins, corners, ransacReprojThreshold=1)
+    if matrix is None or agrees.sum() < LEAST_POINTS:
+        return before
+    matrix[:, 2] /= factor
+    moved = cv2.warpAffine(before, matrix, (width, height), flags=cv2.INTER_LANCZOS4, borderMode=cv2.BORDER_REPLICATE)
+    return np.asarray(moved, np.uint8)
+
+
+def reduce_frame(frame: ImageArray, size: tuple[int, int]) -> cv2.typing.MatLike:
+    """Return a small grey frame whose brightness does not depend on the repairs."""
+    grey = cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY)
+    return cv2.equalizeHist(cv2.resize(grey, size, interpolation=cv2.INTER_AREA))
