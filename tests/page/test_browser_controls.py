@@ -95,7 +95,7 @@ def test_a_control_that_does_not_apply_is_disabled_with_the_reason(page, films):
     assert page.locator("#restore").is_enabled() and "--deblur" not in page.locator("#command").input_value()
     control(page, "Model").select_option("auto")
     command_has(page, "--deblur 0.4")
-    shown_in(page.locator("#model-about"), "lite-x2 – Most video")
+    shown_in(page.locator("#model-about"), "Standard – Most video")
 
     unfold(page, "output")
     control(page, "Quality (CRF)").fill("20")

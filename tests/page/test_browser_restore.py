@@ -109,9 +109,9 @@ def test_a_folder_of_frames_can_be_opened_as_photographs(page, films):
     shown_in(page.locator("#total"), "Makes 3 photographs")
 
 
-def test_the_model_list_starts_with_three_choices(page):
+def test_the_model_list_starts_with_the_main_choices(page):
     shown = page.locator("[name=model] > option")
-    assert [text.split()[0] for text in shown.all_text_contents()] == ["Fast", "Standard", "Best", "More"]
+    assert [text.split()[0] for text in shown.all_text_contents()] == ["Fast", "Standard", "Best", "OSEDiff", "More"]
     control(page, "Model").select_option(label="More models…")
     assert page.locator("[name=model] optgroup").get_attribute("hidden") is None
     assert control(page, "Model").input_value() == "auto"

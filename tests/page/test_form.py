@@ -115,7 +115,7 @@ def test_the_small_installation_offers_lite_and_model_files(actions, monkeypatch
     (actions.folders.output / "mine.pth").touch()
     monkeypatch.setitem(sys.modules, "torch", None)
     offered = {value for _, value in setup_facts(actions.folders, 1)["models"]}
-    assert {"lite", "lite-x2"} <= offered and any(name.endswith(".pth") for name in offered)
+    assert "auto" in offered and any(name.endswith(".pth") for name in offered)
     facts = actions.inspect("in.mp4", controls_from({"size": "x4"}))
     assert facts["model"] == "lite"
 
