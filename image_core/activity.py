@@ -73,5 +73,7 @@ def doing(text: str) -> Iterator[None]:
     try:
         activity.set(text)
         yield
-    finally:
-        activity.set(outer)
+    except BaseException:
+        activity.set("")  # the listener may have stopped the work, and should hear of no more
+        raise
+    activity.set(outer)

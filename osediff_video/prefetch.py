@@ -18,6 +18,8 @@ T = TypeVar("T")
 QUEUE_BYTES = 256 << 20
 """What may wait in one queue: a frame may have a thousand pixels or millions."""
 
+WATCH_INTERVAL_S = 1.0
+
 _STOPS: ContextVar[tuple[threading.Event, ...]] = ContextVar("stops", default=())
 """One event for each reader that waits for this thread, directly or through other threads."""
 
@@ -38,7 +40,7 @@ def prefetch(items: Iterable[T], depth: int, watch: Callable[[], None] = lambda:
 
     An exception of the stage is raised here, after the items before it. When the reader stops early, the thread ends
     at its next item and the stage's `finally` blocks run before this generator is closed. watch: called every second
-    while the reader waits; it may raise StageHangsError.
+    while the reader waits; it may raise StageHangsError. The thread's activity is reported as often.
     """
     ready: queue.Queue[T | _End] = queue.Queue(depth)
     stopped = threading.Event()
@@ -141,7 +143,7 @@ def look_ahead(items: Iterator[T], count: int) -> Iterator[tuple[T, list[T]]]:
 def _next(ready: "queue.Queue[T]", watch: Callable[[], None]) -> T:
     while True:
         try:
-            return ready.get(timeout=1)
+            return ready.get(timeout=WATCH_INTERVAL_S)
         except queue.Empty:
             watch()
             get_activity().poll()

@@ -8,6 +8,8 @@ from image_core.activity import listening
 from image_core.callbacks import passing_errors
 
 LONGEST_START_S = 120
+QUICK_IMAGE_S = 2
+"""The percentage of an image is worth showing after this time."""
 
 
 @dataclass(frozen=True)
@@ -28,7 +30,8 @@ class Progress:
     writing_s: seconds that those have taken.
     activity: a few words on what is going on while `frames` does not advance, such as "clip 1 of 4: decoding (80%)";
         empty in the report of a frame. Only previews and models that read clips make such reports, about once a
-        second. The other fields repeat the last frame's report, so `frames` and `fps` are 0 before the first.
+        second. The other fields repeat the last frame's report, so `frames` and `fps` are 0 before the first;
+        a ZeroDivisionError or TypeError that the callback raises for such a report is ignored.
     """
 
     frames: int

@@ -15,6 +15,7 @@ from cli.printing import has_terminal, printable, show_progress
 from cli.units import clock, format_count, size_of
 from cli.verbosity import create_reporter
 from image_core.remarks import Remark, add_prefix
+from osediff_video.progress import QUICK_IMAGE_S
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.task import Outcome, Task
 
@@ -37,7 +38,7 @@ class ImageProgress:
     def __call__(self, progress: "Progress") -> None:
         """Show the progress of an image, whose frames are percent."""
         interval_s = 0.2 if has_terminal() else 10
-        if not progress.eta_s or progress.elapsed_s < max(2, self.last_s + interval_s):
+        if not progress.eta_s or progress.elapsed_s < max(QUICK_IMAGE_S, self.last_s + interval_s):
             return
         self.last_s = progress.elapsed_s
         self.shown = True

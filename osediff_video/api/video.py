@@ -66,7 +66,8 @@ def upscale(
     model: a name, a bundle folder, a community weights file, or a loaded `Upscaler` with its options.
     scale: output size / input size, 1 to 8; None is that of `options`, or the model's: 4 for auto, 2 for lite-x2.
     overwrite: replace an existing target. An edited result is moved aside; without `target`, so is an unknown file.
-    progress: called after every frame. An exception that it raises cancels the job and keeps the finished segments.
+    progress: called after every frame, and within a clip of a model that reads clips. An exception that it raises
+        cancels the job and keeps the finished segments.
     options: settings for each image. Their scale is 4 unless set, whatever the model.
     video: input and temporal settings.
     encoding: settings of the encoder.

@@ -148,7 +148,7 @@ def preview_video(planned: PlannedSample, folder: Path, upscaler: Upscaler, repo
 
 def shorten_lookahead(plan: VideoPlan, frames: int | None) -> VideoPlan:
     """Let x264 work while a short sample is upscaled. With its usual lookahead it would begin after the last frame."""
-    lookahead = max(LEAST_LOOKAHEAD, (frames or 0) // 3)
+    lookahead = max(LEAST_LOOKAHEAD, (frames or 0) // 2)
     if not frames or lookahead >= USUAL_LOOKAHEAD or plan.encoding.preset or plan.encoder.bitrate:
         return plan
     options = prepend_parameter(dict(plan.encoder.options), "x264-params", f"rc-lookahead={lookahead}:sync-lookahead=0")

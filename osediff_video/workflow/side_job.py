@@ -17,5 +17,9 @@ def run_side_job(text: str, plan: VideoPlan, finished: Finished | None = None, k
         if state.total:
             activity.set(f"{text} ({min(1, state.frames / state.total):.0%})")
 
-    with doing(text), listening(lambda _: activity.poll()):
+    def repeat(step: str) -> None:
+        if step:
+            activity.poll()
+
+    with doing(text), listening(repeat):
         return upscale_planned(plan, Lanczos(), finished, progress=report, keep=keep)

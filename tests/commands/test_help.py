@@ -118,7 +118,7 @@ def video(tmp_path):
 @pytest.mark.integration
 def test_preview_takes_what_upscale_takes_and_means_it(video, tmp_path, monkeypatch):
     seen = []
-    from osediff_video.workflow import preview as sample
+    from osediff_video.workflow import sample
 
     plan_run = sample.plan_run
     monkeypatch.setattr(sample, "plan_run", lambda order: seen.append(order.options) or plan_run(order))

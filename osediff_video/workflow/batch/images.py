@@ -20,7 +20,7 @@ from osediff_video.job.place_image import writing_beside
 from osediff_video.job.stopwatch import Stopwatch
 from osediff_video.output_format import output_size
 from osediff_video.placing import put_in_place
-from osediff_video.run import Progress
+from osediff_video.progress import QUICK_IMAGE_S, Progress
 from osediff_video.target import check_replaceable
 from osediff_video.workflow.batch.estimate import estimate_image_bytes
 from osediff_video.workflow.batch.listener import Listener
@@ -123,10 +123,13 @@ def report_share(
     progress: Callable[[Progress], None], activity: Activity, watch: Stopwatch, loaded_s: float, share: float
 ) -> None:
     percent = round(100 * share)
-    if percent:
-        activity.set("" if percent < 100 else "finishing the image")
+    elapsed_s = watch.read() - loaded_s
+    if percent == 100:
+        activity.set("finishing the image")
+    elif percent and elapsed_s >= QUICK_IMAGE_S:
+        activity.set("")
     with watch.may_pause():
-        progress(Progress(percent, 100, watch.read() - loaded_s))
+        progress(Progress(percent, 100, elapsed_s))
 
 
 def write_uncertainty(model: Upscaler, image: ImageArray, result: ImageArray, path: Path, draws: Draws) -> str:
