@@ -14,10 +14,14 @@ actions disabled facts folders form geometry models queue request routes serve s
 """
 FORMER_MODULES.update({f"page.{name}": f"cli.web_ui.{name}" for name in MODULES.split()})
 
-# These two also had the names below.
+FORMER_MODULES["page.models"] += " cli.web_ui.model_rows"
+
+# These also had the names below.
+FORMER_MODULES["page.facts"] += " page"
 FORMER_MODULES["page.form"] += " page"
 FORMER_MODULES["page.views"] += " page"
 
+RESIZE_ONLY = ("Resize only (none)", "none")
 SIZES = CHOICES["size"]
 CODECS = CHOICES["codec"]
 CHOICE_LABELS = {name: CHOICES[name] for name in ("deinterlace", "aspect", "interpolate", "color_fix")}
