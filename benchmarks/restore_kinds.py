@@ -1,6 +1,7 @@
 """Compare what `restore` chooses with the true kinds of videos: `python -m benchmarks.restore_kinds DATA CACHE`.
 
-The cases are every clip of DATA/video, model-labelled, and videos that are drawn on some of them and kept in CACHE.
+The cases are every clip of DATA/video, model-labelled, and excerpts and videos drawn on some, kept in CACHE.
+A false hint suggests `--deflicker` or `--despot` for a video without that damage.
 A third of the footage is set aside, for `--side aside`: choose no constant by it. What was drawn on the first five
 backgrounds of that side has been looked at. Prints a JSON line a case, then a table.
 """
@@ -20,8 +21,9 @@ import numpy as np
 from benchmarks.film_cases import run_repair
 from benchmarks.support.film_damage import measure_flicker
 from benchmarks.support.restore_clips import Case, choose_set_aside, list_clips
-from benchmarks.support.restore_drawings import FAMILIES, Drawing, read_footage
+from benchmarks.support.restore_drawings import EXCERPT_FRAMES, FAMILIES, Drawing, read_footage, write_excerpt
 from osediff_video import OseDiffError
+from osediff_video.media.probe import probe
 from osediff_video.workflow.restore.settings import Settings
 from osediff_video.workflow.restore.videos import choose_for_video
 
@@ -34,6 +36,8 @@ BACKGROUNDS = (
 """Clips of steady cameras. Each side of the split draws on the first of those that belong to it."""
 DRAWN_ON = {"tuning": 6, "aside": 9}
 SLIDES = 16
+MOST_EXCERPTS = 6
+FILM_REPAIRS = {"deflicker", "despot"}
 
 
 def list_cases(data: Path, cache: Path, side: str) -> Iterator[Case]:
@@ -42,6 +46,8 @@ def list_cases(data: Path, cache: Path, side: str) -> Iterator[Case]:
     aside = choose_set_aside(clips)
     own = {clip.path: clip for clip in clips if (clip.footage in aside) == (side == "aside")}
     yield from own.values()
+    for clip in own.values():
+        yield from list_excerpts(clip, cache)
     paths = {path.stem: path for path in own}
     photos = sorted(data.glob("train/**/*.jpg"))
     for footage in [name for name in BACKGROUNDS if name in paths][: DRAWN_ON[side]]:
@@ -54,6 +60,20 @@ def list_cases(data: Path, cache: Path, side: str) -> Iterator[Case]:
                 partial.rename(path)
             yield Case(path, kind, footage, needs, allows)
     read_footage.cache_clear()
+
+
+def list_excerpts(clip: Case, cache: Path) -> Iterator[Case]:
+    """Yield short parts of a film or a hand-held clip, in which a moment decides what a whole clip averages out."""
+    if "stabilize" not in clip.needs + clip.allows or clip.path.parent.name == "io" or clip.kind == "tape":
+        return
+    kind = "film excerpt" if clip.kind == "film" else "hand-held excerpt"
+    needs = "deflicker" if clip.kind == "film" else ""
+    count = (probe(clip.path).frame_count_estimate or 0) // EXCERPT_FRAMES
+    for number in range(min(count, MOST_EXCERPTS)):
+        path = cache / f"excerpt-{clip.path.stem}-{number}.mp4"
+        if not path.exists():
+            write_excerpt(clip.path, number, path)
+        yield Case(path, kind, clip.footage, needs, f"{clip.needs} {clip.allows}")
 
 
 def judge_case(case: Case) -> dict[str, Any] | None:
@@ -77,6 +97,7 @@ def judge_case(case: Case) -> dict[str, Any] | None:
         "applied": sorted(applied),
         "suggested": sorted(suggested),
         "wrong": sorted(applied - needs - set(case.allows.split()) - harmless),
+        "false hint": sorted(suggested & FILM_REPAIRS - needs - set(case.allows.split())),
         "only suggested": sorted(needs & suggested - applied),
         "missed": sorted(needs - applied - suggested),
         "cpu_s": round(time.process_time() - start, 2),
@@ -92,13 +113,13 @@ def measure_deflicker(case: Case) -> dict[str, Any]:
 
 
 def print_table(rows: list[dict[str, Any]]) -> None:
-    print("| true kind | cases | as film | as tape | as other | wrong repair | only suggested | missed |")
-    print("|---" * 8 + "|")
+    print("| true kind | cases | as film | as tape | as other | wrong repair | false hint | only suggested | missed |")
+    print("|---" * 9 + "|")
     for kind in sorted({row["kind"] for row in rows}):
         own = [row for row in rows if row["kind"] == kind]
         chosen = Counter(row["chosen"] for row in own)
         counts = [len(own), chosen["old film"], chosen["tape"], len(own) - chosen["old film"] - chosen["tape"]]
-        counts += [sum(bool(row[key]) for row in own) for key in ("wrong", "only suggested", "missed")]
+        counts += [sum(bool(row[key]) for row in own) for key in ("wrong", "false hint", "only suggested", "missed")]
         print(f"| {kind} | {' | '.join(map(str, counts))} |")
     print("wrong repairs:", dict(Counter(name for row in rows for name in row["wrong"])))
     times = [row["cpu_s"] for row in rows]

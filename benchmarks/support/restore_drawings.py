@@ -16,6 +16,8 @@ from benchmarks.support.color_damage import delay_chroma
 from benchmarks.support.film_transfers import CARRIERS, list_shown, write_transfer
 
 WIDTH, HEIGHT, COUNT = 400, 300, 60
+EXCERPT_FRAMES = 36
+GAMMA = 2.2
 GREY = np.float32([0.299, 0.587, 0.114])
 
 
@@ -26,6 +28,17 @@ def read_footage(path: Path) -> np.ndarray:
         frames = islice(container.decode(video=0), COUNT)
         images = [frame.to_ndarray(width=640, height=480, format="rgb24", interpolation="AREA") for frame in frames]
     return np.stack((images + images[-2::-1])[:COUNT])
+
+
+def write_excerpt(source: Path, number: int, path: Path) -> None:
+    """Write the nth part of a clip in at most 640 pixels, as a messenger sends it; nothing if the clip has ended."""
+    with av.open(source) as container:
+        frames = list(islice(container.decode(video=0), number * EXCERPT_FRAMES, (number + 1) * EXCERPT_FRAMES))
+    if len(frames) == EXCERPT_FRAMES:
+        factor = min(1, 640 / max(frames[0].width, frames[0].height))
+        width, height = (2 * round(side * factor / 2) for side in (frames[0].width, frames[0].height))
+        images = [frame.to_ndarray(width=width, height=height, format="rgb24") for frame in frames]
+        write_transfer(path, np.float32(images), CARRIERS["30p"], 0, 23)
 
 
 @dataclass
@@ -194,6 +207,58 @@ class Drawing:
             frames.append(view * np.float32(gain))
         self.write(np.stack(frames), "30p", 2)
 
+    def build_panorama(self) -> np.ndarray:
+        """Return a wide scene in linear light, dark at one end and a bright wall at the other."""
+        chosen = self.rng.choice(len(self.photos), 2, replace=False)
+        photos = [cv2.imread(str(self.photos[one]), cv2.IMREAD_COLOR_RGB) for one in chosen]
+        parts = [cv2.resize(one, (520, 400)) for one in (photos[0], read_footage(self.footage)[0], photos[1])]
+        dark, middle, wall = (np.float32(part / 255) ** GAMMA for part in parts)
+        wall = 1 + self.pick(0.3, 1, 2) * wall
+        return np.hstack([dark * self.pick(0.2, 0.5), middle, wall])[:, :: self.pick(1, -1)]
+
+    def swing(self, count: int) -> np.ndarray:
+        """Return a hand-held view, in linear light, that pans fast from place to place and rests between."""
+        scene = np.ascontiguousarray(self.build_panorama())
+        span = scene.shape[1] - WIDTH - 100
+        lefts = [self.rng.uniform(0, span)]
+        while len(lefts) < count:
+            lefts += lefts[-1:] * self.pick(2, 6, 12, 20)
+            goal = span * (self.rng.uniform(0, 0.4) + 0.6 * (lefts[-1] < span / 2))
+            eased = (1 - np.cos(np.linspace(0, np.pi, self.pick(10, 16, 30)))) / 2
+            lefts += list(lefts[-1] + (goal - lefts[-1]) * eased)
+        corners = 50 + self.sway(count, self.pick(0.5, 1.5, 3))
+        corners[:, 0] += lefts[:count]
+        frames = []
+        for corner, speed in zip(corners, np.gradient(corners[:, 0]), strict=True):
+            view = cv2.warpAffine(scene, np.column_stack([np.eye(2), -corner]), (WIDTH, HEIGHT))
+            frames.append(cv2.blur(view, (1 + 2 * int(abs(speed) / 8), 1)))
+        return np.stack(frames).clip(0)  # the blur rounds black to just below zero
+
+    def expose(self, frames: np.ndarray) -> np.ndarray:
+        """Return frames of linear light after an automatic exposure that lags, overshoots and moves in steps."""
+        delay = self.pick(1, 2, 4)
+        interval = self.pick(1, 1, 2, 3)
+        rate = self.pick(0.06, 0.12, 0.2)
+        gains = [0.2 / frames[0].mean()] * delay
+        for time, frame in enumerate(frames[:-delay]):
+            error = 0.2 / np.minimum(frame[::4, ::4] * gains[time], 1).mean()
+            gains.append(gains[-1] * error ** (rate * interval * (time % interval == 0)))
+        return 255 * np.minimum(frames * np.float32(gains)[:, None, None, None], 1) ** (1 / GAMMA)
+
+    def draw_swings(self) -> None:
+        self.write(self.expose(self.swing(self.pick(60, 90, 150))), "30p", 2)
+
+    def draw_swung_film(self) -> None:
+        frames = 15 + 200 * (self.swing(COUNT) / 2) ** (1 / GAMMA)
+        self.write(self.age(frames, self.pick(0.02, 0.05), self.pick(4, 12)), "18p")
+
+    def draw_noise(self) -> None:
+        """Make a small video with strong noise and soft or flat parts, where each peak of noise stands out."""
+        frames = self.move(self.pick(self.shoot, self.paint)(), self.sway(COUNT, self.pick(0, 0.5)))
+        size = self.pick((256, 192), (320, 240), (384, 288))
+        small = np.float32([cv2.GaussianBlur(cv2.resize(frame, size), (0, 0), 0.8) for frame in frames])
+        self.write(small, noise=self.pick(5, 8, 12))
+
     def draw_shake(self, share: float = 1) -> None:
         offsets = self.sway(COUNT, self.pick(2, 4))
         offsets[round(share * COUNT) :] = 0
@@ -219,7 +284,7 @@ FAMILIES: dict[str, tuple[Callable[[Drawing], None], str, str, str]] = {
     "steady_film": (lambda one: one.draw_film(flickers=False), "film", "despot", "stabilize"),
     "titled_film": (Drawing.draw_titled_film, "film", FILM, "stabilize"),
     "cartoon": (Drawing.draw_cartoon, "cartoon", "", ""),
-    "scanned_cartoon": (Drawing.draw_scanned_cartoon, "cartoon", "", ""),
+    "scanned_cartoon": (Drawing.draw_scanned_cartoon, "scanned cartoon", "", ""),
     "slides": (Drawing.draw_slides, "slides", "", ""),
     "screen": (Drawing.draw_screen, "screen", "", ""),
     "snow": (lambda one: one.draw_flyers((30, 150), 240), "snow, birds", "", "stabilize"),
@@ -228,6 +293,12 @@ FAMILIES: dict[str, tuple[Callable[[Drawing], None], str, str, str]] = {
     "strobe": (Drawing.draw_strobe, "lights", "", ""),
     "pulse": (Drawing.draw_pulse, "pulse", "deflicker", ""),
     "pan": (Drawing.draw_pan, "camera", "", ""),
+    "swings": (Drawing.draw_swings, "fast pans", "", "stabilize"),
+    "second_swings": (Drawing.draw_swings, "fast pans", "", "stabilize"),
+    "third_swings": (Drawing.draw_swings, "fast pans", "", "stabilize"),
+    "swung_film": (Drawing.draw_swung_film, "film", FILM, "stabilize"),
+    "noise": (Drawing.draw_noise, "noise", "", "stabilize"),
+    "second_noise": (Drawing.draw_noise, "noise", "", "stabilize"),
     "bump": (lambda one: one.draw_shake(0.55), "camera", "", ""),
     "shake": (Drawing.draw_shake, "shaky", "stabilize", ""),
     "tape": (Drawing.draw_tape, "tape", "chroma_shift", ""),

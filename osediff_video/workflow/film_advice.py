@@ -39,10 +39,10 @@ class Verdict(NamedTuple):
     doubtful: frozenset[str]
 
 
-def count_signs(signs: Signs, share: float = 1) -> int:
-    """Count the independent signs of film. share: of the usual flicker and dirt, that is enough."""
-    flickers = signs.flicker > share * FAINT_FLICKER
-    is_dirty = signs.dirt >= share * CLEAR_DIRT
+def count_signs(signs: Signs, flicker_share: float = 1, dirt_share: float = 1) -> int:
+    """Count the independent signs of film. The shares of the usual flicker and dirt are enough."""
+    flickers = signs.flicker > flicker_share * FAINT_FLICKER
+    is_dirty = signs.dirt >= dirt_share * CLEAR_DIRT
     weaves = signs.is_jittery and signs.shake > FAINT_SHAKE
     if not flickers and not is_dirty:
         return 0
@@ -51,6 +51,11 @@ def count_signs(signs: Signs, share: float = 1) -> int:
 
 def shows_film(signs: Signs) -> bool:
     return count_signs(signs) >= (2 if signs.flicker > CLEAR_FLICKER else 3)
+
+
+def resembles_film(signs: Signs) -> bool:
+    """Return whether two signs nearly show film. Flicker that a codec can cause needs two others."""
+    return count_signs(signs, dirt_share=NEAR_MISS) >= 2 or count_signs(signs, NEAR_MISS, NEAR_MISS) >= 3
 
 
 def is_shake_lasting(evidence: Evidence) -> bool:
@@ -76,7 +81,7 @@ def find_plausible(evidence: Evidence) -> dict[str, bool]:
     has_film = any(map(shows_film, (signs, *evidence.parts)))
     if signs.is_drawn and not has_film:
         return {}
-    may_be_film = has_film or count_signs(signs, NEAR_MISS) >= 2
+    may_be_film = has_film or resembles_film(signs)
     return {
         "deflicker": may_be_film or signs.flicker > FAINT_FLICKER,
         "despot": may_be_film or signs.dirt >= CLEAR_DIRT,

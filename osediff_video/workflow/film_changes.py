@@ -23,6 +23,8 @@ REPEAT_SHARE = 0.3
 LEAST_TEXTURE = 1.5  # in 8-bit code values, as the next two
 SPOT_CONTRAST = 12
 BLACK = 8  # keeps ratios of dark pixels finite
+SPOT_PER_NOISE = 10
+"""A spot changes by this many times the mean change around it. The peaks of noise reach about 8."""
 BORDER_PX = 12
 FLIGHT = 0.1
 """A small object moves by up to this share of the long side from one picture to the next."""
@@ -139,7 +141,10 @@ def count_spots(earlier: Floats, current: Floats, later: Floats) -> int:
     """Count the spots of one picture only. A small object that the flow misses makes one nearby in a neighbour too."""
     light = cv2.blur(current, (31, 31)) + BLACK
     earlier, later = ((one + BLACK) * light / (cv2.blur(one, (31, 31)) + BLACK) - BLACK for one in (earlier, later))
-    spots = find_spots(current, earlier, later)
+    # warping and codecs smooth the noise of the neighbours, so a picture's own noise would exceed it
+    change = np.abs(current - (earlier + later) / 2)
+    is_above_noise = change > SPOT_PER_NOISE * cv2.blur(change, (31, 31))
+    spots = find_spots(current, earlier, later) * is_above_noise[..., None]
     if not spots.any():
         return 0
     others = find_spots(earlier, current, later) | find_spots(later, current, earlier)

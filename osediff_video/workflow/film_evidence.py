@@ -10,8 +10,8 @@ from image_core.device.processor import default_threads
 from osediff_video.color.chroma_delay import find_chroma_delay
 from osediff_video.planes.picture import get_planes
 from osediff_video.prefetch import parallel_map
-from osediff_video.stages.film.lighting import LARGE_SWING
-from osediff_video.workflow.film_changes import Change, measure_changes
+from osediff_video.stages.film.lighting import LARGE_SWING, measure_swing
+from osediff_video.workflow.film_changes import Change, Light, measure_changes
 from osediff_video.workflow.film_look import Look, measure_look
 from osediff_video.workflow.film_samples import Sample
 
@@ -19,6 +19,8 @@ LEAST_PICTURES = 4
 SD_WIDTH_PX = 720  # a tape's delay is a time, so it grows with the capture's size
 FASTEST = 10
 """In thousandths of the diagonal a picture. A faster pan changes the exposure, and its flow is too poor for spots."""
+PANNING_SHARE = 0.2
+"""With more than this share of fast pictures, an automatic exposure keeps following the view."""
 COLOR_SHARE = 0.6
 COLOR_NOISE = 0.005
 """Light is coloured if its colour changes by more than this share of its brightness, and more than by a codec."""
@@ -78,31 +80,48 @@ def find_signs(runs: Sequence[Run]) -> Signs:
     look = Look(*np.median([run.look for run in runs], axis=0).tolist())
     shake, is_jittery = measure_shake(runs)
     signs = Signs(shake=shake, is_jittery=is_jittery, is_monochrome=look.is_monochrome, is_drawn=look.is_drawn)
-    calm_runs = [[change for change in run.changes if abs(change.move.velocity) < FASTEST] for run in runs]
-    calm = [change for changes in calm_runs for change in changes]
+    calm = [change for run in runs for change in select_calm(run)]
     if len(calm) < LEAST_PICTURES:
         return signs
-    return signs._replace(
-        flicker=measure_flicker([changes for changes in calm_runs if changes]),
-        dirt=fmean(change.spots > 0 for change in calm),
-    )
+    is_panning = len(calm) < (1 - PANNING_SHARE) * sum(len(run.changes) for run in runs)
+    return signs._replace(flicker=measure_flicker(runs, is_panning), dirt=fmean(change.spots > 0 for change in calm))
+
+
+def select_calm(run: Run) -> list[Change]:
+    return [change for change in run.changes if abs(change.move.velocity) < FASTEST]
 
 
 def find_typical(values: Iterable[complex]) -> float:
     return median(abs(value) for value in values)
 
 
-def measure_flicker(runs: Sequence[Sequence[Change]]) -> float:
+def measure_return(run: Run, is_panning: bool) -> float:
+    """Return how far the light both rises and falls, in 8-bit code values.
+
+    Flicker comes back. An automatic exposure moves one way, however unevenly, and turns only with a pan. So where the
+    camera pans, the light must come back in both halves of the run.
+    """
+    steps = np.array([change.light.step for change in run.changes])
+    parts = np.array_split(steps, 2 if is_panning else 1)
+    return min(float(measure_swing(np.cumsum([0, *part]))) for part in parts)
+
+
+def measure_flicker(runs: Sequence[Run], is_panning: bool) -> float:
     """Return the change of exposure apart from fades; 0 where it is uncertain, coloured, or too large to be a fault."""
-    lights = [change.light for changes in runs for change in changes]
+    lights: list[Light] = []
     steps: list[float] = []
+    jumps: list[float] = []
     swings = []
-    for changes in runs:
-        fade = median(change.light.step for change in changes)
-        steps += [change.light.step - fade for change in changes]
-        swings.append(np.ptp(np.cumsum([0, *(change.light.gain for change in changes)])))
+    for run in filter(select_calm, runs):
+        own = [change.light for change in select_calm(run)]
+        fade = median(light.step for light in own)
+        most = measure_return(run, is_panning)
+        lights += own
+        steps += [min(abs(light.step - fade), most) for light in own]
+        jumps += [min(abs(light.jump), most) for light in own]
+        swings.append(np.ptp(np.cumsum([0, *(light.gain for light in own)])))
     # steps show a slow pulse, and jumps single dark frames
-    flicker = max(find_typical(steps), find_typical(light.jump for light in lights))
+    flicker = max(median(steps), median(jumps))
     is_noise = flicker < find_typical(light.scatter for light in lights) / 2  # two standard errors of the median
     color = find_typical(light.color for light in lights)
     is_colored = color > max(COLOR_NOISE, COLOR_SHARE * find_typical(light.gain for light in lights))

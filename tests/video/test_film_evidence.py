@@ -7,8 +7,9 @@ import numpy as np
 import pytest
 
 from benchmarks.support.color_damage import delay_chroma, write_yuv
+from osediff_video import probe
 from osediff_video.types import Frame
-from osediff_video.workflow.film_advice import judge_evidence
+from osediff_video.workflow.film_advice import advise_repairs, judge_evidence
 from osediff_video.workflow.film_evidence import measure_samples
 from osediff_video.workflow.film_samples import Sample
 from osediff_video.workflow.restore.settings import Settings
@@ -18,6 +19,8 @@ COUNT = 12
 TIMES = np.arange(COUNT)
 STILL = np.zeros((COUNT, 2), int)
 SWAY = np.rint(10 + 8 * np.sin(TIMES[:, None] / (1.2, 1.7) + (0, 2))).astype(int)
+PAN_AND_REST = [(3 * min(time, 4), 0) for time in TIMES]
+OVERSHOOT = 1 + 0.2 * np.sin((TIMES - 2) / 3.5)
 
 
 def draw_scene(seed=0):
@@ -62,6 +65,12 @@ def flicker(frames, amount=0.04):
     return expose(frames, 1 + amount * np.resize([1, -1, 0.5, 0, -1], COUNT))
 
 
+def add_noise(frames):
+    """Add noise that is stronger in every second frame, as a codec leaves it."""
+    amounts = np.resize([10, 2], COUNT)[:, None, None, None]
+    return frames + amounts * np.random.default_rng(2).normal(0, 1, (*frames.shape[:3], 1))
+
+
 def tint(frames):
     return frames.mean(3, keepdims=True) * (1.1, 0.9, 0.6)
 
@@ -79,6 +88,13 @@ CASES = {
     "pan with dropped frames": (lambda: shoot([(2 * (n + n // 2), 0) for n in TIMES]), ""),
     "fast pan with automatic exposure": (lambda: flicker(shoot([(5 * n, 0) for n in TIMES])), ""),
     "fade": (lambda: expose(shoot(), 1 - TIMES / 30), ""),
+    "exposure that settles": (lambda: expose(shoot(), 1 + 0.5 * 0.75**TIMES), ""),
+    "exposure in steps": (lambda: expose(shoot(), 1.2 - np.resize([0.03, 0.015, 0.015, 0.045], COUNT).cumsum()), ""),
+    "exposure that overshoots after a pan": (lambda: expose(shoot(PAN_AND_REST), OVERSHOOT), ""),
+    "film with a pan": (lambda: flicker(add_spots(shoot(PAN_AND_REST), 255)), "film deflicker despot"),
+    "flicker during a fade": (lambda: flicker(expose(shoot(), 1 - TIMES / 60)), "deflicker"),
+    "monochrome with the flicker of a codec": (lambda: flicker(tint(shoot()), 0.003), ""),
+    "noise": (lambda: add_noise(shoot(scene=cv2.blur(draw_scene(), (15, 15)))), ""),
     "flash": (lambda: expose(shoot(), 1 + (TIMES == 6) / 2), ""),
     "strobe": (lambda: expose(shoot(), 0.3 + 0.7 * (TIMES % 2)), ""),
     "coloured light": (lambda: expose(shoot(), 0.7 + 0.2 * np.sin(TIMES[:, None] / 2 + (0, 2, 4))), ""),
@@ -120,6 +136,12 @@ def test_late_chroma_is_aligned_whatever_the_codec(tmp_path, delay_px, kind, shi
     assert (choice.kind, choice.settings.video.chroma_shift) == (kind, shift)
 
 
+@pytest.mark.integration
+@pytest.mark.parametrize("name", ["samples/birthday.mp4", "cli/web_ui/static/sample.mp4"])
+def test_the_samples_get_no_hints_for_film(name):
+    assert advise_repairs(probe(Path(__file__).parents[2] / name)) == []
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "steps"),
@@ -132,4 +154,4 @@ def test_late_chroma_is_aligned_whatever_the_codec(tmp_path, delay_px, kind, shi
     ],
 )
 def test_known_files_get_their_repairs(shared, name, steps):
-    assert choose_for_video(shared / name, Path("out.mp4"), Settings()).steps == steps
+    assert choose_for_video(shared / name, Path("out.mp4"), Settings()).list_steps() == list(steps)
