@@ -4,6 +4,7 @@ from cli.web_ui.form import control_name, form, offered_options
 from cli.web_ui.request import Request
 from cli.web_ui.wording import reworded
 from osediff_video import ChosenModel, ImagePlan, VideoPlan
+from osediff_video.model_labels import label_model
 
 WITHOUT_RATE = ("prores", "ffv1")
 ANIMATIONS = (".gif", ".webp", ".png", ".apng", ".avif")
@@ -32,7 +33,9 @@ def disabled_controls(request: Request, model: ChosenModel, plan: VideoPlan | Im
         for other, value in spec.ignored_if.items()
         if other in values and values[other] == value and control_name(other) != control_name(name)
     }
-    reasons |= {name: f"Not available: {reworded(cut_advice(reason))}." for name, reason in model.reasons.items()}
+    for name, reason in model.reasons.items():
+        labelled = cut_advice(reason).replace(model.name, label_model(model.name), 1)
+        reasons[name] = f"Not available: {reworded(labelled)}."
     reasons |= overridden(request)
     if isinstance(plan, VideoPlan):
         if plan.path.is_dir() or plan.path.suffix.lower() in ANIMATIONS:

@@ -87,7 +87,8 @@ def read_entry(file: Path) -> Entry:
     """Return a kept request. One that cannot be read whole has failed and says why, so that nothing goes unseen."""
     number = int(file.stem)
     try:
-        entry, unknown = parse_entry(number, json.loads(file.read_text(encoding="utf-8")))
+        values = json.loads(file.read_text(encoding="utf-8"), parse_constant=int)  # refuses NaN, as browsers do
+        entry, unknown = parse_entry(number, values)
     except (OSError, ValueError, TypeError, KeyError, AttributeError, OverflowError, RecursionError) as error:
         why = f"cannot be read any more ({type(error).__name__}); add the file again, then clear this"
         return Entry(number, Request("", str(file)), (0, 0), "failed", (why,))

@@ -128,7 +128,7 @@ class Folders:
 
     def model(self, words: str) -> str:
         """Return the model that a user chose: a known name, or the path of a file. Raises OseDiffError."""
-        if words in (*AUTOMATIC.values(), "none", *model_names()):
+        if words in ("fast", "standard", *AUTOMATIC.values(), "none", *model_names()):
             return words
         if Path(words).suffix.lower() not in MODEL_FILES:
             if words == Path(words).name and not os.path.lexists(words):  # a name, and no folder outside the roots

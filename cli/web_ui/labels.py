@@ -19,7 +19,7 @@ HELP = {
     "stabilize": "Removes camera shake and keeps pans. Zooms in by up to 15%. Only a video preview shows it.",
     "restore_color": "Corrects faded colour, a colour cast and grey blacks. 0 is off.",
     "force_color": "Restores colour also where it does not look faded, as in sepia or lamplight.",
-    "faces": "Redraws blurred faces, which can change a likeness. Run osediff-video models pull faces first.",
+    "faces": "Redraws blurred faces, which can change a likeness. Download faces under Browse first.",
     "chroma_shift": "Moves the colour of a tape back onto its outlines.",
     "dedot": "Removes the crawling dots and rainbows of tapes. Only a video preview shows it.",
     "audio": "Browsers and some TVs do not play the audio of DVDs and broadcasts unless it is converted.",

@@ -39,7 +39,7 @@ def write_shortcut(words: Sequence[str], system: str = sys.platform, folder: Pat
     else:
         path, text = folder / "osediff-video.desktop", for_linux(words)
     try:
-        if path.exists() and not is_replaceable(path.read_bytes(), text):
+        if path.exists() and not is_replaceable(path.read_bytes(), text.encode()):
             raise OutputError(f"{path}: already exists and does something else; remove it first")
         path.write_bytes(text.encode())
         with suppress(OSError):  # a share may have no permissions
@@ -49,9 +49,9 @@ def write_shortcut(words: Sequence[str], system: str = sys.platform, folder: Pat
     return path
 
 
-def is_replaceable(old: bytes, text: str) -> bool:
-    """Return whether a file is the wanted one, or an icon of the web UI with other folders or of another release."""
-    return old == text.encode() or bool(re.search(rb"osediff[-_]video.*\bgui\b.*--open", old))
+def is_replaceable(old: bytes, new: bytes) -> bool:
+    """Return whether a file is the wanted one, or like it starts the web UI, perhaps with other folders."""
+    return old == new or all(re.search(rb"osediff[-_]video.*\bgui\b.*--open", text) for text in (old, new))
 
 
 def for_linux(words: Sequence[str]) -> str:

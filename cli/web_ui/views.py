@@ -157,7 +157,7 @@ class Views:
             return None
         progress = running.progress
         if progress is None:
-            return {"text": "Preview: waiting for the previous one", "share": None}
+            return {"text": "Preview: starting", "share": None}
         total = max(progress.total or 0, progress.frames, 1)
         doing = progress.activity or f"frame {progress.frames} of {total}"
         return {"text": f"Preview: {doing}", "share": progress.frames / total}

@@ -163,8 +163,11 @@ def size_on_disk(path: Path) -> str:
 
 
 def shortened(sentence: str) -> str:
-    """Return which model ran, without what its card says of it; any other sentence as it is."""
-    return sentence.partition(". ")[0] if sentence.startswith("model: ") else sentence
+    """Return which model ran, by its label and without what its card says of it; any other sentence as it is."""
+    if not sentence.startswith("model: "):
+        return sentence
+    name, *backend = sentence.removeprefix("model: ").partition(". ")[0].split(" ")
+    return " ".join(["model:", label_model(name), *backend])
 
 
 def outcome_of(result: Result, told: list[str]) -> Outcome:

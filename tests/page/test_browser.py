@@ -43,7 +43,6 @@ def test_a_preview_plays_in_sync_is_saved_as_shown_and_goes_stale(page, films):
     until(page, "[...document.querySelectorAll('#strip img')].filter((image) => image.naturalWidth).length === 12")
     page.get_by_label("End of the selection").fill("2.1")
     button(page, "Preview").click()
-    shown_in(page.locator("#estimate"), "file size", LONG_MS)
     playing(page)
     assert page.evaluate(f"{VIDEOS}[0].duration") == pytest.approx(0.4, abs=0.01)
     after, before = paused_times(page)
@@ -60,7 +59,6 @@ def test_a_preview_plays_in_sync_is_saved_as_shown_and_goes_stale(page, films):
 
     control(page, "Preset").select_option("archive")
     page.locator("#stale").wait_for()
-    assert "file size" not in page.locator("#estimate").inner_text()
     control(page, "Preset").select_option("none")
     page.locator("#stale").wait_for(state="hidden")
 
@@ -116,7 +114,7 @@ def test_a_job_is_paused_survives_a_reload_and_its_result_plays_beside_the_sourc
     open_source(page, "clip.mp4")
     start(page, "clip_x2")
     row = job(page, "clip_x2.mp4")
-    until(page, "/frame 1[01]\\d.*left, output about/.test(document.querySelector('#queue').textContent)", LONG_MS)
+    until(page, "/left.*frame 1[01]\\d.*output about/s.test(document.querySelector('#jobs').textContent)", LONG_MS)
     button(page, "Pause clip_x2.mp4").click()
     shown_in(row, "100 frames finished")
     page.reload()

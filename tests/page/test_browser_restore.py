@@ -74,29 +74,31 @@ def test_the_settings_the_summary_and_the_preview_show_the_one_plan(page, films)
     assert control(page, "Keep file date").is_checked()
 
 
-def test_another_model_asks_to_replace_or_keep_both_and_failures_come_first(page, films):
+def test_another_model_asks_to_replace_or_keep_both_and_a_bad_file_is_not_queued(page, films):
     (films / "two").mkdir()
     Image.fromarray(sample_image(0)).save(films / "two/a.png")
     (films / "two/z.mp4").write_bytes(b"no video" * 100)
     result = films / "Restored/two/a.png"
     open_folder(page, "two", 2)
     shown_in(page.locator("#total"), "z.mp4 cannot be restored")
-    start(page)
-    shown_in(page.locator("#queue-failed"), "1 failed", LONG_MS)
-    assert page.locator("#queue li .name").first.inner_text() == "z.mp4"
+    button(page, "Restore 1 file").click()
+    shown_in(page.locator("#start-error"), "z.mp4: not a video")
+    shown_in(job(page, "a.png"), "took", LONG_MS)
+    assert job(page, "z.mp4").count() == 0
     first = result.read_bytes()
     button(page, "Close z.mp4").click()
     control(page, "Model").select_option(label="Fast")
     start(page)
-    shown_in(page.locator("#earlier-list"), "a.png was restored earlier with other options (model standard")
+    shown_in(page.locator("#earlier-list"), "a.png was restored earlier with other options (model Standard")
     button(page, "Keep both").click()
     shown_in(job(page, "a (Fast).png"), "Fast, took", LONG_MS)
     assert result.read_bytes() == first
+    control(page, "Resolution").select_option("x2")
     start(page)
     button(page, "Replace").click()
-    shown_in(job(page, "a.png").last, "Fast, took", LONG_MS)
-    assert result.read_bytes() == result.with_name("a (Fast).png").read_bytes()
-    assert (films / "Restored/restore-report.html").read_text().count("Model: lite-x2-small") == 2
+    shown_in(job(page, "a.png"), "128x96", LONG_MS)
+    assert result.read_bytes() != first
+    assert (films / "Restored/restore-report.html").read_text().count("Model: Fast") == 2
 
 
 def test_a_folder_of_frames_can_be_opened_as_photographs(page, films):

@@ -289,9 +289,10 @@ def test_the_icon_shows_the_page_that_runs(folders, tmp_path, monkeypatch):
     queue_folder(folders).mkdir(parents=True)
     with Queue(queue_folder(folders), never):
         (queue_folder(folders) / "address").write_text("http://127.0.0.1:7861")
-        said = CliRunner().invoke(cli, ["gui", str(tmp_path), "--open"])
-        assert said.exit_code == 0 and opened == ["http://127.0.0.1:7861"]
-        said = CliRunner().invoke(cli, ["gui", str(tmp_path)])
+        for words in (["--open"], []):
+            said = CliRunner().invoke(cli, ["gui", str(tmp_path), *words])
+            assert said.exit_code == 0 and opened.pop() == "http://127.0.0.1:7861"
+        said = CliRunner().invoke(cli, ["gui", str(tmp_path), "--host", "0.0.0.0"])
         assert said.exit_code == 1 and "http://127.0.0.1:7861: a web UI" in said.output
 
 

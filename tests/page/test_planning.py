@@ -1,5 +1,6 @@
 """The web UI's one plan, its own folders, and the speeds that it shows."""
 
+import hashlib
 import re
 from dataclasses import replace
 from pathlib import Path
@@ -9,7 +10,7 @@ import pytest
 from cli.web_ui import serve
 from cli.web_ui.actions import Actions
 from cli.web_ui.folders import make_folders
-from cli.web_ui.models import FRAME_S
+from cli.web_ui.model_rows import FRAME_S
 from cli.web_ui.planning import Planner
 from cli.web_ui.queue import Queue
 from cli.web_ui.restoring import Start
@@ -53,19 +54,20 @@ def test_own_folders_are_served_without_hidden_ones_and_links_out_of_them(tmp_pa
 
 def test_own_folders_are_served_only_on_loopback_and_if_none_is_named(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("platformdirs.user_videos_path", lambda: tmp_path / "Videos")
     seen = []
     find_queue = serve.queue_folder
 
     def stop(folders):
-        seen.append((bool(folders.own), find_queue(folders)))
+        seen.append((bool(folders.own), folders.output, find_queue(folders).name))
         raise KeyboardInterrupt
 
     monkeypatch.setattr(serve, "queue_folder", stop)
     for folders, host in (((), "127.0.0.1"), ((), "0.0.0.0"), ((Path(),), "127.0.0.1")):
         with pytest.raises(KeyboardInterrupt):
             serve.serve(folders, host=host)
-    assert [has_own for has_own, _ in seen] == [True, False, False]
-    assert len({queue for _, queue in seen}) == 1  # the queue of an earlier release is found
+    named = False, tmp_path, hashlib.sha256(f"{tmp_path}\n{tmp_path}".encode()).hexdigest()[:16]  # as in every release
+    assert seen == [(True, tmp_path / "Videos", "personal"), named, named]
 
 
 def test_the_speeds_are_those_of_the_manual():

@@ -54,6 +54,16 @@ def test_the_option_writes_it_once_and_replaces_nothing_else(tmp_path, monkeypat
         write_shortcut(["other"], folder=tmp_path)
 
 
+def test_the_icon_names_no_folder_unless_it_serves_other_machines(tmp_path, monkeypatch):
+    monkeypatch.setattr("platformdirs.user_desktop_path", lambda: tmp_path)
+    monkeypatch.setattr("image_core.device.installation.complaint", lambda _="": None)
+    monkeypatch.chdir(tmp_path)
+    for words, names_folder in ((["--host", "0.0.0.0"], True), ([], False)):  # the second replaces the first
+        assert CliRunner().invoke(cli, ["gui", "--shortcut", *words]).exit_code == 0
+        (path,) = tmp_path.iterdir()
+        assert (str(tmp_path) in path.read_text()) == names_folder
+
+
 def test_without_a_desktop_it_goes_into_the_menu(tmp_path, monkeypatch):
     monkeypatch.setattr("platformdirs.user_desktop_path", lambda: tmp_path / "Desktop")
     monkeypatch.setattr("platformdirs.user_data_path", lambda: tmp_path / "share")

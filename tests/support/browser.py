@@ -117,7 +117,7 @@ def looking(chromium, address, **settings):
     shown_in(page.locator("#output-folder"), "Results go to")
     yield page
     foreign = [url for url in asked if not url.startswith((address, "data:", "blob:"))]
-    assert not foreign and not failures
+    assert not foreign and not failures, (foreign, failures)
     context.close()
 
 

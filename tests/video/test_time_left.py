@@ -85,4 +85,5 @@ def test_a_paused_job_of_the_web_ui_keeps_its_bar_and_counts_the_rest(tmp_path):
     assert (compute_share(entry), estimate_rest(entry)) == (0.25, 60)
     entry.state = "running"
     entry.progress = Progress(100, 100, 500.0, written=10, writing_s=1.0)
-    assert compute_share(entry) == 0.1 and "10 of 100, 0:09 left" in detail_of(entry)
+    assert (compute_share(entry), estimate_rest(entry)) == (0.1, 9)
+    assert "10 of 100" in detail_of(entry)

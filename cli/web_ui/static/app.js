@@ -43,7 +43,7 @@ function render() {
   workspace.save(file);
   const stale = Boolean(file?.preview) && file.preview.key !== keyOf(file, file.preview.compared);
   const valid = plan && !plan.refused;
-  models.showChosen(Boolean(valid) && !busy, plan?.model);
+  models.showChosen(Boolean(valid) && !busy, planning ? undefined : plan?.model);
   settings.show(plan ?? general, planning);
   $('analyzing').hidden = !file || Boolean(plan);
   Object.assign($('crop-draw'), { disabled: !plan?.frame, ariaPressed: drawing });
@@ -52,7 +52,6 @@ function render() {
   $('preview').disabled = $('still').disabled = !valid || busy;
   renderFiles();
   $('own-settings').checked = Boolean(file?.settings);
-  $('own-box').hidden = !file;
   start.showDestination(files, workspace.getOutput() || setup.output, setup.home);
   renderViewer(stale);
 }

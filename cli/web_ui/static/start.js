@@ -25,7 +25,7 @@ function sumKind(files, kind) {
   return { count: all.length - known.length + made.length, seconds: sum('seconds'), bytes: sum('bytes') };
 }
 
-/** Return the lines above the button, the number of results, and whether the disk is too small. */
+/** Return the sentences beside the button, the number of results, and whether the disk is too small. */
 function describeTotal(files) {
   const rest = files.filter((file) => !isInQueue(file));
   const videos = sumKind(rest, 'video');
@@ -46,15 +46,16 @@ function describeTotal(files) {
     'restored earlier with other settings': known.filter((found) => found.earlier === 'other'),
   }).filter(([, found]) => found.length).map(([words, found]) => `${count(found.length, 'file')} ${words}.`);
   if (failing.length === 1) others.unshift(`${failing[0].label} cannot be restored.`);
-  const lines = kinds.length ? [`Makes ${kinds.join(' and ')}; the originals stay.`, cost] : [];
-  return { text: [...lines, ...others].join('\n'), made: videos.count + photos.count, isShort: bytes > free };
+  const first = kinds.length ? [`Makes ${kinds.join(' and ')}; the originals stay.`, ...others] : others;
+  const lines = kinds.length ? [first.join(' '), cost] : first;
+  return { text: lines.join('\n'), made: videos.count + photos.count, isShort: bytes > free };
 }
 
 /** refused: the only file cannot be planned. */
 export function show(files, refused) {
   shown = { files, refused };
   const { text, made, isShort } = describeTotal(files);
-  const total = isShort ? `${text}\nThe disk is too small.` : text;
+  const total = isShort ? `${text} The disk is too small.` : text;
   if ($('total').textContent !== total) $('total').textContent = total;
   $('total').classList.toggle('short', isShort);
   $('restore').textContent = made ? `Restore ${count(made, 'file')}` : 'Restore';
@@ -72,6 +73,7 @@ export function showDestination(files, output, home) {
   const folder = isSequences ? output : `${output}${separator}Restored`;
   const short = home && folder.startsWith(`${home}/`) ? `~${folder.slice(home.length)}` : folder;
   $('output-folder').replaceChildren(Object.assign(element('span', 'Results go to '), { className: 'dim' }), short);
+  $('output-folder').title = folder;
 }
 
 /** Return what the user wants done with earlier results, or '' to cancel. */

@@ -1,4 +1,4 @@
-// What stands above the start button: formats, hints, warnings; and the folded details above it.
+// What stands below the settings: formats, hints, warnings; and the folded details above it.
 import { $, element } from './common.js';
 import * as settings from './settings.js';
 
