@@ -110,7 +110,7 @@ def test_train_reaches_into_video_only_to_read_and_measure():
 
 
 VIDEO_LAYERS = [
-    "suffixes quoting model_labels disc types encoding parsing prefetch search_path litter",
+    "suffixes quoting model_labels disc types encoding parsing prefetch progress search_path litter",
     "target stage flow color",
     "warmup fields metadata placing",
     "images",
@@ -150,8 +150,8 @@ def imported_modules(path):
 
 
 CORE_LAYERS = [
-    "arguments callbacks errors remarks option_spec needs options capabilities images color storage kinds controls "
-    "objections step compat.former compat.bundles",
+    "activity arguments callbacks errors remarks option_spec needs options capabilities images color storage kinds "
+    "controls objections step compat.former compat.bundles",
     "device bundle architecture autoencoder generator pisa_sr unets lora perceptual models.identity",
     "kernel prompts seedvr2",
     "local_strength compact.doubler compact.shape compact.estimator compact.weights engines.interface",
