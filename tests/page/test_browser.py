@@ -194,7 +194,7 @@ def test_a_job_is_cancelled_from_another_tab(page, chromium, served, films):
 
 
 def test_the_keyboard_and_a_screen_reader_find_everything(page):
-    open_source(page, "clip.mp4")
+    open_source(page, "clip.mp4", "x4")  # which no other test has finished
     unnamed = page.evaluate(
         """[...document.querySelectorAll('button, input, select, textarea, video, progress, [role=slider]')]
         .filter(e => e.checkVisibility() && !(e.ariaLabel || e.innerText || e.labels?.length))

@@ -86,7 +86,7 @@ def running_gui(home, folder, *words):
         finally:
             os.killpg(process.pid, signal.SIGINT)
         lines = process.communicate(timeout=60)[0].splitlines()
-        assert (process.returncode, [line for line in lines if not line.startswith("note: ")]) == (0, [])
+        assert process.returncode == 0 and all(line.startswith("note: ") for line in lines), (process.returncode, lines)
 
 
 @pytest.fixture(scope="module")

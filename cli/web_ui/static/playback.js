@@ -106,6 +106,6 @@ $('play').onclick = () => (playing ? pause() : play());
 $('seek').oninput = () => seek($('seek').value * (lead.duration || 0));
 lead.onended = () => {
   if (!playing) return;
-  seek(0);
+  lead.currentTime = 0;
   play();
 };

@@ -3,7 +3,7 @@ import { $, api, duration, say } from './common.js';
 
 const rows = new Map(), filled = new WeakMap();
 const OPEN = ['waiting', 'running', 'paused'];
-const ORDER = { failed: 0, running: 1, paused: 2, waiting: 2, done: 3 };
+const ORDER = { failed: 0, running: 1, paused: 2, waiting: 2 };
 let compare = () => {};
 let unfinished = new Set();
 
@@ -25,13 +25,20 @@ export function show(jobs) {
   }
   const failed = jobs.filter((job) => job.state === 'failed');
   if (failed.some((job) => rows.get(job.number)?.dataset.state !== 'failed')) $('jobs').scrollTop = 0;
-  for (const [place, job] of jobs.toSorted((a, b) => ORDER[a.state] - ORDER[b.state]).entries()) {
+  for (const [place, job] of sortJobs(jobs).entries()) {
     if (!rows.has(job.number)) rows.set(job.number, $('queue').appendChild($('job').content.firstElementChild.cloneNode(true)));
     const row = rows.get(job.number), there = $('queue').children[place], text = JSON.stringify(job);
     if (there !== row) there.before(row);
     if (filled.get(row) !== text) fill(row, job);  // a folder can make a thousand rows
     filled.set(row, text);
   }
+}
+
+/** Failures come first, then the work in its order, then the results from the latest on. */
+function sortJobs(jobs) {
+  const done = jobs.filter((job) => job.state === 'done');
+  const others = jobs.filter((job) => job.state !== 'done');
+  return [...others.sort((a, b) => ORDER[a.state] - ORDER[b.state]), ...done.reverse()];
 }
 
 function showCounts(jobs) {

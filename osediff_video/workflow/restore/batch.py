@@ -7,6 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from image_core.activity import doing
 from image_core.arguments import AnyPath, check_arguments
 from image_core.errors import MediaError, OutputError
 from image_core.options import Engine, Precision
@@ -126,7 +127,8 @@ def plan_items(restorer: Restorer, found: Sequence[RestoreItem], updated: Update
     quick = sum(item.kind == "photo" for item in found) > MOST_DECODED_PHOTOS
     items = []
     for item in found:
-        items.append(restorer.plan(item, quick=quick))
+        with doing(f"analyzing {item.name}"):
+            items.append(restorer.plan(item, quick=quick))
         updated(items[-1])
     return RestoreResult(restorer.output, tuple(items), measure_free_bytes(restorer.output))
 
@@ -153,7 +155,9 @@ def run_plan(
         with suppress(OutputError):  # the first error is the one to read
             restorer.write_page(items.values())
         raise
-    return replace(plan, items=tuple(items.values()), page=restorer.write_page(items.values()))
+    with doing("writing the report"):
+        page = restorer.write_page(items.values())
+    return replace(plan, items=tuple(items.values()), page=page)
 
 
 def name_target(found: Sequence[RestoreItem], result: Path) -> RestoreItem:
