@@ -1,5 +1,6 @@
 """Read the log of an encoder while it opens: what it passes over, and why it fails, stands nowhere else."""
 
+import logging
 import re
 import threading
 from collections.abc import Iterator
@@ -15,6 +16,9 @@ IGNORED = re.compile(r"Error parsing option '?(\S+)|Unknown option: (\S+)|Invali
 
 LOG_SETTINGS = threading.RLock()
 """They are global: of two threads that overlap, the second would restore what the first has set."""
+
+# the level is the whole process's, so what other threads log meanwhile would be printed
+logging.getLogger("libav").addHandler(logging.NullHandler())
 
 
 @contextmanager
