@@ -23,6 +23,8 @@ def run(name: str | None = None) -> None:
         from cli.main import cli
 
         cli(list(windows_arguments(sys.argv[1:])) if os.name == "nt" else None, prog_name=name)
+    except KeyboardInterrupt:  # during the imports, before click handles it in the same way
+        sys.exit("\nAborted!")
     except Exception as error:
         from image_core.device.installation import complaint, damage
 

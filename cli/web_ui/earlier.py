@@ -23,12 +23,16 @@ class EarlierResults:
         self.outputs = list(filter(is_present, map(Path, outputs)))
         self.restorers: dict[tuple[str, str], Restorer] = {}
 
-    def check(self, request: Request) -> RestoreItem:
-        """Return a request's item as `Restorer.check` does. Raises ValueError."""
+    def open_restorer(self, request: Request) -> Restorer:
+        """Return the restorer of a request's folder and settings. Raises ValueError."""
         key = request.restore_into, request.settings_key
         if key not in self.restorers:
             self.restorers[key] = create_restorer(request)
-        return self.restorers[key].check(build_item(request))
+        return self.restorers[key]
+
+    def check(self, request: Request) -> RestoreItem:
+        """Return a request's item as `Restorer.check` does. Raises ValueError."""
+        return self.open_restorer(request).check(build_item(request))
 
     def follow(self, request: Request) -> Request:
         """Return the request with the place of its finished result, if that is in an earlier output folder.

@@ -79,8 +79,8 @@ class Planner:
         looked, item = self._look_at(file)
         facts = self.actions.describe(looked, item.preset or "chosen", item.command)
         automatic = list_automatic(looked.request, item)
-        request = self.find_earlier().follow(looked.request)
-        checked = create_restorer(request).check(build_item(request))
+        results = self.find_earlier()
+        checked = results.check(results.follow(looked.request))
         target = checked.target if checked.state == MADE_EARLIER and checked.target else looked.task.target
         return facts | describe_item(item) | {"automatic": automatic, "place": self.locate(target)}
 

@@ -16,7 +16,7 @@ from cli.web_ui.folders import Folders
 from cli.web_ui.planning import OpenFile, Planner
 from cli.web_ui.reports import Reports
 from cli.web_ui.request import Request
-from cli.web_ui.work import build_item, create_restorer
+from cli.web_ui.work import build_item
 from osediff_video import MADE_EARLIER, MediaError, OseDiffError, OutputError, find_sources, read_frame
 from osediff_video.model_labels import label_model
 
@@ -113,12 +113,21 @@ class Start:
         item = self.results.check(request)
         if item.state == MADE_EARLIER:
             return None if str(item.target) in self.finished else request
-        if reason := find_fault(request, request.source in self.suspects):
+        if reason := self.find_fault(request):
             self.refused.append((request, reason))
             raise MediaError(f"{Path(request.source).name}: {reason}")
         if item.needs_overwrite and self.earlier:
             self.conflicts[request.target] = item.summary.removeprefix(f"{item.target}: ")
         return request
+
+    def find_fault(self, request: Request) -> str:
+        """Return why a source cannot be restored, or "". Planning a video takes a second, so a frame is tried first."""
+        if not request.is_image and request.source not in self.suspects:
+            with suppress(OseDiffError):
+                read_frame(request.source)
+                return ""
+        item = self.results.open_restorer(request).plan(build_item(request), estimate=False, quick=True)
+        return item.summary if item.state == "failed" and not item.needs_overwrite else ""
 
     def report_refused(self) -> None:
         reports = Reports(self.planner.actions.queue.folder)
@@ -148,16 +157,6 @@ class Start:
         paths = (target.with_stem(f"{target.stem} ({mark})") for mark in marks)
         free = next(path for path in paths if not path.exists() and str(path) not in queued)
         return replace(request, target=str(free), is_named=True)
-
-
-def find_fault(request: Request, is_suspect: bool) -> str:
-    """Return why a source cannot be restored, or "". Planning a video takes a second, so one frame is tried first."""
-    if not (request.is_image or is_suspect):
-        with suppress(OseDiffError):
-            read_frame(request.source)
-            return ""
-    item = create_restorer(request, redoes=True).plan(build_item(request), estimate=False, quick=True)
-    return item.summary if item.state == "failed" else ""
 
 
 def list_images(folders: Folders, source: Path) -> list[Path]:

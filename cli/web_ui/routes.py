@@ -7,8 +7,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qsl
 
+from anyio import to_thread
 from starlette.applications import Starlette
-from starlette.concurrency import run_in_threadpool
 from starlette.requests import ClientDisconnect, Request
 from starlette.responses import FileResponse, Response
 from starlette.routing import BaseRoute, Mount, Route
@@ -59,7 +59,8 @@ def post(path: str, action: Callable[[Body], Any]) -> Route:
     """Return a route that calls `action` in a thread with the JSON body and the parameters of the path."""
 
     async def endpoint(request: Request) -> Response:
-        return answer(await run_in_threadpool(action, await request.json() | request.path_params) or {})
+        body = await request.json() | request.path_params
+        return answer(await to_thread.run_sync(action, body, abandon_on_cancel=True) or {})  # Ctrl-C does not wait
 
     return Route(f"/api/{path}", endpoint, methods=["POST"])
 

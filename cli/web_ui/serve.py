@@ -78,7 +78,7 @@ def serve(
             note.write_text(address, encoding="utf-8")
             running.callback(note.unlink, missing_ok=True)
         app = build_app(actions, views, is_local=host in LOOPBACK)
-        settings = uvicorn.Config(app, log_level="warning", timeout_graceful_shutdown=1)
+        settings = uvicorn.Config(app, log_level="warning", lifespan="off", timeout_graceful_shutdown=1)
         logging.getLogger("uvicorn.error").addFilter(is_worth_logging)
         with suppress(KeyboardInterrupt):  # which the server raises again when it has ended in order
             ready(address)

@@ -58,7 +58,8 @@ export function show(files, refused) {
   const total = isShort ? `${text} The disk is too small.` : text;
   if ($('total').textContent !== total) $('total').textContent = total;
   $('total').classList.toggle('short', isShort);
-  $('restore').textContent = made ? `Restore ${count(made, 'file')}` : 'Restore';
+  const action = made ? `Restore ${count(made, 'file')}` : 'Restore';
+  $('restore').textContent = queueing ? 'Checking the files…' : action;
   $('restore').classList.toggle('primary', made > 0);
   $('restore').disabled = listQueued(files).every(hasFailed) || refused || queueing;
 }
