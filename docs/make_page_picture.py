@@ -19,7 +19,7 @@ HIDE_HOME = """(home) => {
   const path = document.getElementById('path');
   const output = document.getElementById('output-folder');
   path.placeholder = path.placeholder.replace(home, '~');
-  output.textContent = output.textContent.replace(home, '~');
+  output.lastChild.textContent = output.lastChild.textContent.replace(home, '~');
 }"""
 
 

@@ -111,7 +111,7 @@ class Folders:
         if create:
             create_folder(place)
         if not is_present(place):
-            raise OutputError(f"{place}: the output folder is missing; connect its drive, or choose another folder")
+            raise OutputError(f"the output folder {place} is missing; connect its drive, or choose another folder")
         if words.strip() and not os.access(place, os.W_OK):
             raise OutputError(f"{place}: is read-only; choose another output folder")
         return replace(self, output=place)

@@ -106,7 +106,7 @@ class Start:
                     yield request
 
     def check(self, request: Request) -> Request | None:
-        """Return a request to queue and note its conflict; None if the queue shows its result. Raises OseDiffError."""
+        """Return a request to queue and note its conflict; None if nothing is to be done. Raises OseDiffError."""
         if not request.is_named and request.key in self.unfinished:
             raise OutputError(f"{Path(request.source).name}: is in the queue already")
         request = self.results.follow(request)
@@ -115,6 +115,8 @@ class Start:
             return None if str(item.target) in self.finished else request
         if reason := self.find_fault(request):
             self.refused.append((request, reason))
+            if request.source in self.suspects:  # the browser shows the reason already
+                return None
             raise MediaError(f"{Path(request.source).name}: {reason}")
         if item.needs_overwrite and self.earlier:
             self.conflicts[request.target] = item.summary.removeprefix(f"{item.target}: ")

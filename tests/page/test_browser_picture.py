@@ -12,8 +12,8 @@ BITS = 6
 READ_NUMBERS = f"""async () => {{
   const probe = new OffscreenCanvas({BITS}, 1).getContext('2d', {{ willReadFrequently: true }});
   const readNumber = (pane) => {{
-    const shown = [...pane.querySelectorAll('video, canvas')].find((one) => one.checkVisibility({{ visibilityProperty: true }}));
-    probe.drawImage(shown, 0, 0, {BITS}, 1);
+    const isShown = (one) => one.checkVisibility({{ visibilityProperty: true }});
+    probe.drawImage([...pane.querySelectorAll('video, canvas')].find(isShown), 0, 0, {BITS}, 1);
     const {{ data }} = probe.getImageData(0, 0, {BITS}, 1);
     return [...Array({BITS}).keys()].reduce((number, bit) => number + (data[4 * bit + 1] > 128) * 2 ** bit, 0);
   }};

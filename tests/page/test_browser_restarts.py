@@ -141,7 +141,7 @@ def test_a_hint_leaves_its_file_attached_and_a_bad_file_keeps_its_name(chromium,
         for _ in range(2):
             with page.expect_response("**/api/restore"):
                 start(page)
-            shown_in(page.locator("#start-error"), "cut <b>.mov: not a video")
+            shown_in(page.locator("#total"), "cut <b>.mov cannot be restored")
             shown_in(page.locator("#queue-count"), "1 done", LONG_MS)
         assert page.locator("#queue .name").all_inner_texts() == ["b.jpg"]
 

@@ -82,7 +82,6 @@ def test_another_model_asks_to_replace_or_keep_both_and_a_bad_file_is_not_queued
     open_folder(page, "two", 2)
     shown_in(page.locator("#total"), "z.mp4 cannot be restored")
     button(page, "Restore 1 file").click()
-    shown_in(page.locator("#start-error"), "z.mp4: not a video")
     shown_in(job(page, "a.png"), "took", LONG_MS)
     assert job(page, "z.mp4").count() == 0
     first = result.read_bytes()

@@ -75,3 +75,16 @@ def test_the_speeds_are_those_of_the_manual():
     names = {"fast, x2": "lite-x2-small", "standard, x2": "lite-x2", "standard, x4": "lite", "best, x2": "best"}
     names["realesr-general, x2"] = "realesr-general"
     assert {row: FRAME_S[name] for row, name in names.items()} == {row: float(rows[row]) for row in names}
+
+
+@pytest.mark.integration
+def test_files_that_cannot_be_read_are_named_and_not_queued(tmp_path):
+    write_video(tmp_path / "good.mkv", [0, 512], size=(16, 24))
+    for name in ("bad.mov", "bad.jpg"):
+        (tmp_path / name).write_bytes(b"neither" * 100)
+    queue = Queue(tmp_path / "queue", print)
+    planner = Planner(Actions(make_folders((tmp_path,), None, tmp_path / "uploads"), queue))
+    files = [{"source": name, "controls": {}} for name in ("bad.mov", "good.mkv", "bad.jpg")]
+    errors = Start(planner, "ask").add(files)["errors"]
+    assert [error.partition(":")[0] for error in errors] == ["bad.mov", "bad.jpg"]
+    assert [Path(entry.request.source).name for entry in queue.listed()] == ["good.mkv"]

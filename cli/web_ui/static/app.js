@@ -124,6 +124,7 @@ async function inspect(changed = true) {
   const answer = await asked.catch((error) => ({ ...plan, refused: error.message }));
   if (turn !== inspections) return;
   if (answer.refused || (plan ?? general)?.refused) say('answer', answer.refused);
+  if (plan?.refused && !answer.refused) fileList.forget(new Set(files.map((one) => one.source)));  // as when a drive is back
   [plan, general, planning] = file ? [answer, null, false] : [null, answer, false];
   render();
 }
@@ -338,6 +339,7 @@ $('preview').onclick = preview;
 $('stop').onclick = () => api('preview/stop', { client }).catch(() => {});
 $('still').onclick = () => work('Merging frames', async () => showResult(await api('still', { ...requestOf(file), at: viewer.position() })));
 $('result-close').onclick = () => { result = null; render(); };
+addEventListener('focus', () => { if (plan?.refused && !planning) inspect(false); });
 addEventListener('pagehide', () => { if (busy) navigator.sendBeacon('api/preview/stop', JSON.stringify({ client })); });
 select(file);
 poll();

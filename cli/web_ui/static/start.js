@@ -47,7 +47,7 @@ function describeTotal(files) {
   }).filter(([, found]) => found.length).map(([words, found]) => `${count(found.length, 'file')} ${words}.`);
   if (failing.length === 1) others.unshift(`${failing[0].label} cannot be restored.`);
   const first = kinds.length ? [`Makes ${kinds.join(' and ')}; the originals stay.`, ...others] : others;
-  const lines = kinds.length ? [first.join(' '), cost] : first;
+  const lines = [first.join(' '), ...kinds.length ? [cost] : []];
   return { text: lines.join('\n'), made: videos.count + photos.count, isShort: bytes > free };
 }
 
