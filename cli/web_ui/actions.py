@@ -7,7 +7,7 @@ import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, fields, replace
-from functools import cache, cached_property
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
@@ -15,7 +15,7 @@ from cli.web_ui.disabled import disabled_controls, overridden
 from cli.web_ui.entries import OPEN, Entry
 from cli.web_ui.estimates import Estimates
 from cli.web_ui.facts import describe_presets, entry_facts, plan_facts
-from cli.web_ui.folders import AUTOMATIC, Folders, is_present
+from cli.web_ui.folders import AUTOMATIC, Folders
 from cli.web_ui.form import PREFIX, RESTORATION_CONTROLS, offered_options
 from cli.web_ui.geometry import geometry_of
 from cli.web_ui.memory import Memory
@@ -187,6 +187,11 @@ class Actions:
             path = save_preset(name.strip(), limit_strength(request).without(list_unused(request)), overwrite)
         return describe_presets() | {"name": SAVED + path.stem}
 
+    def remember(self, settings: dict[str, Any], output: str) -> None:
+        """Keep the settings for the next start. That serves the output folder, so it must be served now."""
+        place = self.folders.resolve_path(output) if output else None
+        self.memory.store_settings(settings, str(place) if place and self.folders.serves(place) else "")
+
     def target(self, usual: str, controls: Controls, source: str = "") -> Path:
         """Return the path of the output: the typed name, or the usual one, numbered if taken. Raises OutputError."""
         stem, suffix = split_name(usual)
@@ -263,12 +268,11 @@ class Actions:
         """Return the rows of the queue. is_local: the browser runs on this machine."""
         entries = self.queue.listed()
         first = next((entry for entry in entries if entry.state == "waiting"), None)
-        exists = cache(is_present)
         rows = []
         for entry in entries:
             row = entry_facts(entry, self.folders, is_local, entry is first)
-            if entry.state == "waiting" and not exists(entry.request.output):
-                row |= {"detail": f"{entry.request.output} is missing; connect its drive", "seconds": None}
+            if self.queue.waits_for_folder(entry):
+                row |= {"detail": f"{entry.request.output} is missing; connect its drive", "seconds": None, "key": None}
             rows.append(row)
         return rows
 

@@ -17,6 +17,9 @@ KEPT_S = 30.0
 LATEST = 5
 """So many measurements of a model correct the plans of other files."""
 
+DAMPING_S = 5.0
+"""A job that is much shorter is mostly start-up, and says little about others."""
+
 
 class Cost(NamedTuple):
     seconds: float
@@ -110,7 +113,8 @@ class Estimates:
         """Return how much longer than planned the latest files took. Long files count most."""
         keys = [key for key in list(self.latest[group]) if key in self.planned]
         planned_s = sum(self.planned[key][1].seconds for key in keys)
-        return sum(self.measured[key].seconds for key in keys) / planned_s if planned_s else 1.0
+        measured_s = sum(self.measured[key].seconds for key in keys)
+        return (measured_s + DAMPING_S) / (planned_s + DAMPING_S)
 
 
 def extrapolate(progress: Progress) -> float | None:

@@ -181,7 +181,7 @@ def entry_facts(entry: Entry, folders: Folders, is_local: bool, is_next: bool = 
         "state": entry.state,
         "share": compute_share(entry),
         "seconds": estimate_rest(entry),
-        "estimate": entry.request.key if entry.state in OPEN else None,
+        "key": entry.request.key if entry.state in OPEN else None,
         "report": f"report/{entry.number}/{REPORT}" if entry.request.restore_into and entry.state == "done" else None,
         "detail": shortened(detail_of(entry), folders),
         "lines": [shortened(line, folders) for line in entry.lines],

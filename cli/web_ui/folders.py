@@ -21,6 +21,9 @@ AUTOMATIC = {"Auto": "auto", "Standard, crisp": "auto-crisp", "Standard, keeps g
 
 MOST_NAMES = 500
 
+CLOUD_DRIVES = (("Library", "CloudStorage"), ("Library", "Mobile Documents"))
+"""Where macOS keeps the user's files of iCloud Drive and other services."""
+
 LOOPBACK = ("127.0.0.1", "localhost", "::1")
 
 
@@ -32,7 +35,7 @@ class Folders:
     output: folder that results are written to.
     uploads: folder of files that were dropped on the page.
     own: the user's home folder and removable drives, which are served without their hidden folders.
-    earlier: sources and results of jobs that the user has queued from other folders.
+    earlier: sources, results and output folders that the user has chosen in earlier runs.
     """
 
     roots: tuple[Path, ...]
@@ -64,7 +67,7 @@ class Folders:
             return None
         roots = self.roots
         if self.is_personal:  # so that a result's place does not depend on the current folder
-            roots = locate_personal_output(), *self.own, *roots
+            roots = locate_personal_output(), *self.own, Path(source.anchor)
         return next((root for root in roots if source.is_relative_to(root)), None)
 
     def resolve_path(self, words: str) -> Path:
@@ -154,7 +157,9 @@ class Folders:
 
 def is_private(parts: tuple[str, ...]) -> bool:
     """Return whether a path below the home folder is one where programs keep their settings and keys."""
-    return any(part.startswith(".") for part in parts) or "".join(parts[:1]).lower() in ("appdata", "library")
+    if any(part.startswith(".") for part in parts):
+        return True
+    return "".join(parts[:1]).lower() in ("appdata", "library") and parts[:2] not in CLOUD_DRIVES
 
 
 def list_own_folders() -> tuple[Path, ...]:

@@ -37,7 +37,7 @@ WITHOUT_FILES = {
 
 BUNDLED_LICENCE = "Apache-2.0"
 BUNDLED_NAME = re.compile(r"(?<![\w-])lite(-x2)?(-faithful|-small)?(?![\w-])")
-RESOURCES = {"vram": "GPU memory", "ram": "RAM", "disk": "disk space"}
+RESOURCES = {"vram": "GPU memory", "ram": "RAM", "disk": "disk to install"}
 UNTESTED = "Untested with its real weights."
 
 

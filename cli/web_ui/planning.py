@@ -109,7 +109,7 @@ class Planner:
         return EarlierResults(self.folders, self.actions.memory.recall_outputs())
 
     def list_estimates(self, keys: list[str]) -> dict[str, Any]:
-        """Return the present time and size of files, by the `estimate` of their findings."""
+        """Return the present time and size of files, by the `key` of their findings."""
         costs = {key: self.estimates.estimate(key) for key in keys}
         return {key: cost._asdict() for key, cost in costs.items() if cost}
 
@@ -144,7 +144,7 @@ class Planner:
 
     def _estimate(self, request: Request, seconds: float, size: int) -> dict[str, Any]:
         self.estimates.add_plan(request, Cost(seconds, size))
-        return {"estimate": request.key, **self.list_estimates([request.key])[request.key]}
+        return {"key": request.key, **self.list_estimates([request.key])[request.key]}
 
     def _find(self, request: Request) -> RestoreItem:
         source = Path(request.source)
@@ -168,8 +168,9 @@ class Planner:
 
 
 def plan_request(request: Request, models: ModelCache | None = None) -> tuple[RestoreItem, str]:
-    """Return a file's plan even if it has a result, and "finished", "other" or "" for that. Raises OutputError.
+    """Return a file's plan even if it has a result, and what that is. Raises OutputError.
 
+    It is "finished", "other" for other settings, "taken" for a file that is not of this source, or "" for none.
     models: for an estimate.
     """
     with arguments_checked():
@@ -177,7 +178,7 @@ def plan_request(request: Request, models: ModelCache | None = None) -> tuple[Re
         checked = create_restorer(request).check(found)
         earlier = ""
         if checked.needs_overwrite:
-            earlier = "other"
+            earlier = "taken" if checked.state == "failed" else "other"
         elif checked.state == MADE_EARLIER:
             earlier = MADE_EARLIER
         restorer = create_restorer(request, models, redoes=bool(earlier))

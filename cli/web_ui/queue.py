@@ -10,7 +10,7 @@ import traceback
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
-from functools import cache, partial
+from functools import partial
 from pathlib import Path
 
 from filelock import Timeout
@@ -28,6 +28,7 @@ from cli.web_ui.entries import (
     write_entry,
 )
 from cli.web_ui.folders import is_present
+from cli.web_ui.reports import Reports
 from cli.web_ui.request import Request
 from cli.web_ui.work import MODELS, Work
 from image_core.storage.locks import make_lock
@@ -66,6 +67,8 @@ class Queue:
         self.running: int | None = None
         self.stopping = self.closing = False
         self.held_by = 0
+        self.has_folder: dict[Path, bool] = {}
+        self.reports = Reports(folder)
         self.awake = ExitStack()
         folder.mkdir(parents=True, exist_ok=True)
         self.lock = make_lock(folder / "lock")
@@ -172,13 +175,21 @@ class Queue:
         with self.changed:
             return sorted(self.entries.values(), key=lambda entry: entry.place)
 
+    def waits_for_folder(self, entry: Entry) -> bool:
+        """Return whether the queue has passed over a request because its output folder is missing."""
+        return entry.state == "waiting" and self.has_folder.get(entry.request.output) is False
+
     def _find_waiting(self) -> Entry | None:
         return next((entry for entry in self.listed() if entry.state == "waiting"), None)
 
+    def _look_for_folders(self) -> None:
+        """Note which output folders exist. A share that hangs must not hold the lock meanwhile."""
+        folders = {entry.request.output for entry in self.listed() if entry.state == "waiting"}
+        self.has_folder = {folder: is_present(folder) for folder in folders}
+
     def _find_ready(self) -> Entry | None:
-        exists = cache(is_present)
         waiting = (entry for entry in self.listed() if entry.state == "waiting")
-        return next((entry for entry in waiting if exists(entry.request.output)), None)
+        return next((entry for entry in waiting if self.has_folder.get(entry.request.output)), None)
 
     def _stop_if_running(self, number: int) -> None:
         if self.running == number:
@@ -209,6 +220,8 @@ class Queue:
         try:
             check_stamp(entry)
             outcome = self.work(replace(entry.request, seconds=entry.planned_s), partial(self._report, entry))
+            if outcome.ok:
+                self.reports.update(entry.request)
         except StoppedError:
             self._end(entry, "waiting", ())  # unless it was paused or removed meanwhile
         except OseDiffError as error:
@@ -230,12 +243,14 @@ class Queue:
         if self.closing or not is_present(entry.request.output):
             self._end(entry, "waiting", ())
         else:
+            self.reports.update(entry.request, entry.summary or " ".join(lines[:1]))
             self._end(entry, "failed", lines)
 
     def _next(self) -> Entry | None:
         """Wait for a request and return it; None at the end."""
-        with self.changed:
-            while True:
+        while True:
+            self._look_for_folders()
+            with self.changed:
                 if self.closing:
                     return None
                 if entry := self._find_ready():

@@ -1,45 +1,31 @@
 """Keep the report of each output folder up to date, with the files that could not be restored."""
 
 import threading
-from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
 from cli.web_ui.json_files import read_json, write_json
 from cli.web_ui.request import Request
-from cli.web_ui.work import Outcome, Work, build_item
-from osediff_video import OseDiffError, Progress, RestoreItem, Restorer
+from cli.web_ui.work import build_item
+from osediff_video import OseDiffError, RestoreItem, Restorer
 
 
 class Reports:
     """Remember the failed files beside the queue, since the report is written anew after every job."""
 
-    lock = threading.Lock()  # the queue and the start button both write
-
     def __init__(self, folder: Path) -> None:
         self.file = folder / "failures.json"
+        self.lock = threading.Lock()
 
-    def wrap(self, work: Work) -> Work:
-        """Return work that also updates the report."""
-
-        def work_and_report(request: Request, progress: Callable[[Progress], None]) -> Outcome:
-            if not request.restore_into:
-                return work(request, progress)
-            try:
-                outcome = work(request, progress)
-            except OseDiffError as error:
-                self.note(request, str(error))
-                self.write(request.restore_into)
-                raise
-            self.note(request, "" if outcome.ok else outcome.summary)
+    def update(self, request: Request, reason: str = "") -> None:
+        """Note how a job has ended, and write its report. reason: why it has failed."""
+        if request.restore_into:
+            self.note(request, reason)
             self.write(request.restore_into)
-            return outcome
-
-        return work_and_report
 
     def note(self, request: Request, reason: str) -> None:
         """Store why a source has no result; without a reason, that it has one."""
-        with self.lock, suppress(OSError):
+        with self.lock, suppress(OSError, ValueError):
             failures = read_json(self.file)
             if reason:
                 name = build_item(request).name

@@ -14,7 +14,6 @@ from cli.web_ui.entries import OPEN
 from cli.web_ui.facts import shortened
 from cli.web_ui.folders import Folders
 from cli.web_ui.planning import OpenFile, Planner
-from cli.web_ui.reports import Reports
 from cli.web_ui.request import Request
 from cli.web_ui.work import build_item
 from osediff_video import MADE_EARLIER, MediaError, OseDiffError, OutputError, find_sources, read_frame
@@ -107,7 +106,7 @@ class Start:
 
     def check(self, request: Request) -> Request | None:
         """Return a request to queue and note its conflict; None if nothing is to be done. Raises OseDiffError."""
-        if not request.is_named and request.key in self.unfinished:
+        if self.is_queued(request):
             raise OutputError(f"{Path(request.source).name}: is in the queue already")
         request = self.results.follow(request)
         item = self.results.check(request)
@@ -132,7 +131,7 @@ class Start:
         return item.summary if item.state == "failed" and not item.needs_overwrite else ""
 
     def report_refused(self) -> None:
-        reports = Reports(self.planner.actions.queue.folder)
+        reports = self.planner.actions.queue.reports
         for request, reason in self.refused:
             reports.note(request, reason)
         for folder in {request.restore_into for request, _ in self.refused}:
@@ -142,9 +141,18 @@ class Start:
     def results(self) -> EarlierResults:
         return self.planner.find_earlier()
 
+    def is_queued(self, request: Request) -> bool:
+        """Return whether a job makes this result already. One in an earlier folder counts, unless another is chosen."""
+        if request.is_named or request.key not in self.unfinished:
+            return False
+        return request.output in (self.unfinished[request.key], self.planner.folders.output)
+
     @cached_property
-    def unfinished(self) -> set[str]:
-        return {entry.request.key for entry in self.planner.actions.queue.listed() if entry.state in OPEN}
+    def unfinished(self) -> dict[str, Path]:
+        """Return the output folder of each job that can still finish, by its key."""
+        queue = self.planner.actions.queue
+        entries = [entry for entry in queue.listed() if entry.state in OPEN and not queue.waits_for_folder(entry)]
+        return {entry.request.key: entry.request.output for entry in entries}
 
     @cached_property
     def finished(self) -> set[str]:

@@ -91,7 +91,7 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
 
     return [
         Route("/api/setup", setup),
-        post("remember", lambda body: actions.memory.store_settings(body["settings"], body["output"])),
+        post("remember", lambda body: actions.remember(body["settings"], body["output"])),
         Route("/api/status", status),
         Route("/api/upload", upload, methods=["POST"]),
         Route("/api/models", lambda request: answer(models.listed(find_gpu="gpu" in request.query_params))),

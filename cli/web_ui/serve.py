@@ -19,7 +19,6 @@ from cli.web_ui.estimates import Estimates
 from cli.web_ui.folders import LOOPBACK, Folders, create_folder, make_folders, make_personal_folders
 from cli.web_ui.memory import Memory
 from cli.web_ui.queue import Queue, is_locked
-from cli.web_ui.reports import Reports
 from cli.web_ui.takeover import queue_folder, take_over
 from cli.web_ui.uploads import remove_unneeded
 from cli.web_ui.views import Views
@@ -153,7 +152,7 @@ def working(folders: Folders, work: Work) -> Iterator[tuple[Actions, Views]]:
     if folders.is_personal:
         folders = add_earlier_places(folders, place)
     estimates = Estimates()
-    queue = Queue(place, Reports(place).wrap(estimates.wrap(work)))
+    queue = Queue(place, estimates.wrap(work))
     estimates.corrected = lambda: queue.revise(estimates.estimate_seconds)
     with tempfile.TemporaryDirectory(prefix="osediff-page-", ignore_cleanup_errors=True) as views, queue:
         remove_unneeded(folders.uploads, place.parent)
@@ -161,9 +160,10 @@ def working(folders: Folders, work: Work) -> Iterator[tuple[Actions, Views]]:
 
 
 def add_earlier_places(folders: Folders, place: Path) -> Folders:
-    """Return the folders with the sources and results of a queue, which other current folders have served."""
+    """Return the folders with the sources and outputs of a queue, which starts in other folders have served."""
     requests = [entry.request for entry in reversed(read_entries(place)) if not entry.is_damaged]
     memory = Memory(place)
     memory.store_outputs(request.restore_into for request in requests)
-    paths = [*memory.recall_outputs(), *(path for request in requests for path in (request.source, request.target))]
-    return replace(folders, earlier=frozenset(map(Path, paths)))
+    paths = [*memory.recall_outputs(), memory.recall_settings()["output"]]
+    paths += [path for request in requests for path in (request.source, request.target)]
+    return replace(folders, earlier=frozenset(Path(path) for path in paths if path))

@@ -17,7 +17,7 @@ SECOND = Request("second.mp4", "out/second.mp4")
 @pytest.fixture
 def estimates():
     made = Estimates()
-    made.add_plan(FIRST, Cost(60, 1000))
+    made.add_plan(FIRST, Cost(55, 1000))
     made.add_plan(SECOND, Cost(600, 9000))
     return made
 
@@ -26,12 +26,18 @@ def test_a_measurement_replaces_the_plan_of_its_file_and_scales_those_of_its_mod
     others = [replace(SECOND, model="best"), replace(SECOND, source="photo.jpg", is_image=True)]
     for other in others:
         estimates.add_plan(other, Cost(100))
-    estimates.add_measurement(FIRST, Cost(20, 1500))
-    assert estimates.estimate(FIRST.key) == (20, 1500)
+    estimates.add_measurement(FIRST, Cost(15, 1500))
+    assert estimates.estimate(FIRST.key) == (15, 1500)
     assert estimates.estimate(SECOND.key) == (200, 9000)
     assert [estimates.estimate_seconds(other) for other in others] == [100, 100]
-    estimates.add_measurement(FIRST, Cost(30))
+    estimates.add_measurement(FIRST, Cost(25))
     assert estimates.estimate_seconds(SECOND) == 300
+
+
+def test_a_job_of_a_moment_hardly_moves_the_others(estimates):
+    estimates.add_plan(FIRST, Cost(1))
+    estimates.add_measurement(FIRST, Cost(0.4))
+    assert estimates.estimate_seconds(SECOND) == pytest.approx(540)
 
 
 def test_a_preview_counts_for_a_plan_that_comes_later_and_for_any_place_of_the_result():
@@ -54,7 +60,7 @@ def test_a_running_job_corrects_those_that_wait_from_its_first_segment(estimates
         for frames, kept in ((50, 0), (100, 100)):
             progress(Progress(frames, 300, frames / 10, kept=kept))
             seen.append(waiting.planned_s)
-        return Outcome(True, (), seconds=15)
+        return Outcome(True, (), seconds=10)
 
     estimates.wrap(work)(FIRST, lambda _: None)
-    assert [*seen, waiting.planned_s] == [600, 300, 150]
+    assert [*seen, waiting.planned_s] == [600, 350, 150]

@@ -88,3 +88,13 @@ def test_files_that_cannot_be_read_are_named_and_not_queued(tmp_path):
     errors = Start(planner, "ask").add(files)["errors"]
     assert [error.partition(":")[0] for error in errors] == ["bad.mov", "bad.jpg"]
     assert [Path(entry.request.source).name for entry in queue.listed()] == ["good.mkv"]
+
+
+@pytest.mark.integration
+def test_a_queued_file_is_queued_again_only_for_another_folder(tmp_path):
+    write_video(tmp_path / "in.mkv", [0, 512], size=(16, 24))
+    (tmp_path / "other").mkdir()
+    planner = Planner(Actions(make_folders((tmp_path,), None, tmp_path / "uploads"), Queue(tmp_path / "queue", print)))
+    files = [{"source": "in.mkv", "controls": {"folder": folder}} for folder in ("", "", "other")]
+    errors = [Start(planner, "ask").add([file])["errors"] for file in files]
+    assert errors == [[], ["in.mkv: is in the queue already"], []]

@@ -122,6 +122,21 @@ def test_files_of_the_queue_stay_readable_and_their_neighbours_do_not(home):
     assert add_earlier_places(make_personal(home), place).serves(data / "Restored/1.mp4")
 
 
+def test_a_chosen_output_folder_is_served_again_and_no_other_can_be_remembered(home, monkeypatch):
+    data = home.parent / "data"
+    queue = Queue(home / "queue", print)
+    for current, is_served in ((home, False), (data, True)):
+        monkeypatch.chdir(current)
+        Actions(make_personal(home), queue).remember({}, str(data))
+        monkeypatch.chdir(home)
+        assert add_earlier_places(make_personal(home), queue.folder).serves(data) == is_served
+
+
+def test_sources_outside_the_home_folder_keep_their_whole_path(home, monkeypatch):
+    monkeypatch.chdir(home.parent / "data")
+    assert make_personal(home).find_root(home.parent / "data/p.jpg") == Path(home.anchor)
+
+
 def test_any_damage_to_an_entry_leaves_a_queue_that_can_be_listed(home):
     queue = write_old_queue(home / "a", "1.mp4", "2.mp4")
     file = locate_entry(queue, 1)
@@ -187,3 +202,15 @@ def test_a_failure_has_the_name_of_its_source_and_one_row(home):
             queue.add(replace(request, target=str(home / target)))
             wait_for(queue, ["failed"])
         assert [row["name"] for row in Actions(make_personal(home), queue).listed()] == ["broken.mov"]
+
+
+def test_the_report_gets_a_source_that_changed_while_it_waited(home, monkeypatch):
+    written = []
+    monkeypatch.setattr("osediff_video.Restorer.write_page", lambda _, items: written.extend(items))
+    (home / "in.mov").touch()
+    queue = Queue(home / "queue", print)
+    queue.add(Request(str(home / "in.mov"), str(home / "Restored/in.mp4"), restore_into=str(home / "Restored")))
+    (home / "in.mov").write_text("longer")
+    with queue:
+        wait_for(queue, ["failed"])
+    assert [(item.name, item.summary) for item in written] == [("in.mov", "changed after it was queued; add it again")]

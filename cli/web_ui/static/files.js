@@ -4,8 +4,9 @@ import { $, Offline, api } from './common.js';
 import { pictureOf } from './timeline.js';
 
 const MOST_ESTIMATED_PHOTOS = 30;  // the total is scaled up from them
+const EARLIER = { finished: 'Restored', other: 'Restored with other settings', taken: 'Another file has the name of its result' };
 const rows = new Map();  // by file
-const findings = new WeakMap();  // by file: the server's answer, and the key of its request
+const findings = new WeakMap();  // by file: the server's answer, and what it was asked
 const inView = new Set();
 let app = null;
 let selected = null;
@@ -25,7 +26,7 @@ export function start(callbacks) { app = callbacks; }
 /** Return the findings on a file under its present settings, or null. */
 export function getFindings(file) {
   const found = findings.get(file);
-  return found && found.key === app.keyOf(file) ? found : null;
+  return found && found.asked === app.keyOf(file) ? found : null;
 }
 
 /** Return the files whose findings make up the estimate: every video, and photographs from all over the list. */
@@ -45,9 +46,9 @@ export function forget(sources) {
 /** Fetch the time and size of all files again if the server has measured something since. */
 export async function correctEstimates(latest) {
   if (latest === revision) return;
-  const known = [...rows.keys()].map((file) => findings.get(file)).filter((found) => found?.estimate);
-  const { estimates } = await api('estimates', { keys: known.map((found) => found.estimate) });
-  for (const found of known) Object.assign(found, estimates[found.estimate]);
+  const known = [...rows.keys()].map((file) => findings.get(file)).filter((found) => found?.key);
+  const { estimates } = await api('estimates', { keys: known.map((found) => found.key) });
+  for (const found of known) Object.assign(found, estimates[found.key]);
   revision = latest;
 }
 
@@ -94,7 +95,7 @@ function fillRow(file) {
   row.dataset.state = getFindings(file)?.state ?? 'waiting';
   Object.assign(row.querySelector('.file'), { ariaCurrent: file === selected, title: `${file.label}\n${found?.summary ?? ''}` });
   row.querySelector('.findings').textContent = found?.findings?.join(', ') ?? found?.summary ?? 'Analyzing…';
-  row.querySelector('.earlier').textContent = { finished: 'Restored', other: 'Restored with other settings' }[found?.earlier] ?? '';
+  row.querySelector('.earlier').textContent = EARLIER[found?.earlier] ?? '';
   row.querySelector('.tip').textContent = (found?.hints ?? []).filter((hint) => !hint.action.startsWith('Use ')).map((hint) => `${hint.action}?`).join(' ');
   row.querySelector('.own').textContent = app.describeOwn(file);
 }
@@ -128,13 +129,13 @@ async function loadThumbnail(file) {
 }
 
 async function loadFindings(file) {
-  const key = app.keyOf(file);
+  const asked = app.keyOf(file);
   fillRow(file);
   const answer = await api('findings', app.requestOf(file)).catch((error) => {
     if (error instanceof Offline) throw error;
     return { state: 'failed', summary: error.message };
   });
-  findings.set(file, { ...answer, key });
+  findings.set(file, { ...answer, asked });
   fillRow(file);
   app.found();
 }

@@ -9,11 +9,11 @@ let unfinished = new Set();
 
 export function onCompare(callback) { compare = callback; }
 
-/** Return whether the queue still has to finish a job. key: the `estimate` of a file's findings. */
+/** Return whether the queue still has to finish a job. key: that of a file's findings. */
 export const isUnfinished = (key) => unfinished.has(key);
 
 export function show(jobs) {
-  unfinished = new Set(jobs.filter((job) => OPEN.includes(job.state)).map((job) => job.estimate));
+  unfinished = new Set(jobs.filter((job) => OPEN.includes(job.state)).map((job) => job.key));
   const report = jobs.findLast((job) => job.report)?.report;
   Object.assign($('report'), { hidden: !report, href: report ?? '' });
   showCounts(jobs);

@@ -13,7 +13,7 @@ const listQueued = (files) => files.filter((file) => fileList.getFindings(file)?
 const hasFailed = (file) => fileList.getFindings(file)?.state === 'failed';
 
 /** Return whether the queue has a file with its present settings; it then shows the time left. */
-const isInQueue = (file) => queue.isUnfinished(fileList.getFindings(file)?.estimate);
+const isInQueue = (file) => queue.isUnfinished(fileList.getFindings(file)?.key);
 
 /** Return the count, time and size of one kind of file. Photographs that were not looked at count as the others do. */
 function sumKind(files, kind) {
@@ -39,7 +39,7 @@ function describeTotal(files) {
     : `Takes about ${duration(videos.seconds + photos.seconds)} and ${size(bytes)}; ${size(free)} are free.`;
   const failing = rest.filter(hasFailed);
   const others = Object.entries({
-    'in the queue': files.filter(isInQueue),
+    'still in the queue': files.filter(isInQueue),
     'cannot be restored': failing.length > 1 ? failing : [],
     'will be skipped': known.filter((found) => found.state === 'skipped'),
     'finished earlier': known.filter((found) => found.earlier === 'finished'),
@@ -90,8 +90,10 @@ function ask(conflicts) {
 
 /** Queue the files with the settings that they have now. render: called when the button changes. */
 export async function restore(files, requestOf, render) {
+  const photos = sumKind(files, 'photo');
+  const guessSeconds = (file) => (file.kind === 'photo' && photos.count ? photos.seconds / photos.count : 0);
   const requests = listQueued(files).map((file) => (
-    { ...requestOf(file), seconds: fileList.getFindings(file)?.seconds, failed: hasFailed(file) }));
+    { ...requestOf(file), seconds: fileList.getFindings(file)?.seconds ?? guessSeconds(file), failed: hasFailed(file) }));
   say('start-error');
   queueing = true;
   render();

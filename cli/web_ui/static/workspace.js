@@ -75,6 +75,6 @@ export function detach(file, isDetached) {
 function remember() {
   const defaults = settings.listDefaults();
   const changed = pick(shared, (name) => differ(shared[name], defaults[name]) && !OF_ONE_SOURCE.includes(name));
-  const fixed = shared.fixed.filter((name) => !OF_ONE_SOURCE.includes(name));
+  const fixed = shared.fixed.filter((name) => name in changed);  // a default that overrides the plan would not show
   api('remember', { settings: { ...changed, fixed }, output }).catch(() => {});
 }
