@@ -40,11 +40,11 @@ class TargetExistsError(OutputError):
     """Report a target that only an order to overwrite may replace. cause: the message without that advice."""
 
     def __init__(self, cause: str) -> None:
-        super().__init__(f"{cause}; add --overwrite to replace it")
+        super().__init__(cause)
         self.cause = cause
 
-    def __reduce__(self) -> tuple[object, ...]:
-        return type(self), (self.cause,), {"args": self.args}
+    def __str__(self) -> str:
+        return f"{self.cause}; add --overwrite to replace it"
 
 
 def check_target(

@@ -1,4 +1,4 @@
-"""Reword the errors of a Python function, whose caller knows arguments and fields, not flags."""
+"""Tell a Python caller which arguments and fields stand for the flags in an error."""
 
 import re
 from collections.abc import Iterator
@@ -38,7 +38,7 @@ def map_flags_to_fields() -> dict[str, str]:
 
 @contextmanager
 def naming_arguments(**own: str) -> Iterator[None]:
-    """Replace the flags in an `OseDiffError` by their names in Python. Those of other commands stay.
+    """Add a note with the Python names of the flags in an `OseDiffError`. Its message stays that of every front end.
 
     own: what this function calls a flag, where that is unusual.
     """
@@ -46,7 +46,7 @@ def naming_arguments(**own: str) -> Iterator[None]:
         yield
     except OseDiffError as error:
         names = map_flags_to_fields() | ARGUMENTS | {f"--{flag}": name for flag, name in own.items()}
-        message = FLAG.sub(lambda flag: f"`{names[flag[0]]}`" if flag[0] in names else flag[0], str(error))
-        if message != str(error):
-            error.args = (message,)
+        flags = [flag for flag in dict.fromkeys(FLAG.findall(str(error))) if flag in names]
+        if flags:
+            error.add_note(f"In Python, {'; '.join(f'{flag} is {names[flag]}' for flag in flags)}")
         raise

@@ -28,12 +28,12 @@ class DamagedFrameError(ImageError):
     """Report the frame at which reading a folder has stopped."""
 
     def __init__(self, path: Path, problem: str) -> None:
-        super().__init__(f"{problem}; replace the frame or add --allow-damaged, and the job resumes")
+        super().__init__(path, problem)
         self.path = path
         self.problem = problem
 
-    def __reduce__(self) -> tuple[object, ...]:
-        return type(self), (self.path, self.problem), {"args": self.args}
+    def __str__(self) -> str:
+        return f"{self.problem}; replace the frame or add --allow-damaged, and the job resumes"
 
 
 def natural_order(path: Path) -> list[tuple[bool, int, str]]:

@@ -73,12 +73,13 @@ def run_web_ui():
     folders = make_folders((Path("Family"),), Path("out"), Path("uploads"))
     with working(folders, carry_out) as (actions, _):
         sources = [item.source for item in find_sources("Family") if item.target]
-        Start(Planner(actions), "ask").add(
+        answer = Start(Planner(actions), "ask").add(
             [{"source": str(one), "controls": {"model": "lite-x2-small", "size": "x1"}} for one in sources]
         )
         while any(entry.state in ("waiting", "running") for entry in actions.queue.listed()):
             time.sleep(0.05)
-        return " ".join(f"{row['name']}: {row['detail']}" for row in actions.listed() if row["state"] == "failed")
+        assert {row["state"] for row in actions.listed()} == {"done"}
+        return " ".join(answer["errors"])
 
 
 VIDEOS = {"old_x1.mkv", "a.avi_x1.mkv", "a.mkv_x1.mkv"}

@@ -65,7 +65,7 @@ def test_memory_that_runs_out_is_one_line_and_finished_frames_are_kept(clip, tmp
 def test_an_encoder_that_cannot_fit_is_refused_before_the_work(clip, tmp_path, monkeypatch):
     monkeypatch.setattr(encoder_check, "free_ram", lambda: 500_000)
     monkeypatch.setattr("psutil.swap_memory", lambda: SimpleNamespace(free=0))
-    with pytest.raises(OutOfMemoryError, match=r"libx264 .*96 x 64.*Encoding\.preset"):
+    with pytest.raises(OutOfMemoryError, match=r"libx264 .*96 x 64.*--preset"):
         upscale(clip, tmp_path / "out.mp4", scale=2)
     assert list(tmp_path.iterdir()) == [clip]
     assert upscale(clip, tmp_path / "out.mp4", scale=2, encoding=Encoding(preset="ultrafast")).verification.ok

@@ -25,6 +25,7 @@ from image_core.models.catalogue import resolve_tier
 from image_core.upscalers.interface import Prediction, Upscaler
 from osediff_video import CheckpointError, OseDiffError, Runner, Task, UpscaleOptions, VideoOptions, option_specs
 from osediff_video.images.png import with_chunks
+from osediff_video.model_labels import label_model
 from osediff_video.resolve.job import resolve_job
 from tests.support.every_kind import KIND_NAMES, models  # noqa: F401
 from tests.support.media_files import write_video
@@ -177,7 +178,8 @@ def check_web_ui(model, settings, refusal, notes):
             assert look().task.options.strength == chosen.max_strength
         elif name in chosen.lacks:
             shown = look().disabled[control_name(name)]
-            assert shown.removeprefix("Not available: ").rstrip(".") in reworded(refusal or notes[0])
+            labelled = (refusal or notes[0]).replace(chosen.name, label_model(chosen.name), 1)
+            assert shown.removeprefix("Not available: ").rstrip(".") in reworded(labelled)
         else:
             assert judge(lambda _, look=look: look())[0] == refusal
 
@@ -358,7 +360,7 @@ class Nearest(Upscaler):
 @pytest.mark.integration
 def test_a_users_upscaler_is_judged_by_its_attributes(job):
     model = Nearest(UpscaleOptions(2), Planner("cpu", 1), "nearest", "nearest 1")
-    with pytest.raises(CheckpointError, match=r"nearest does not support `VideoOptions.temporal` latent"):
+    with pytest.raises(CheckpointError, match="nearest does not support --temporal latent"):
         osediff_video.upscale("in.mkv", model=model, video=VideoOptions(temporal="latent"))
     assert sorted(path.name for path in job.iterdir()) == ["in.mkv", "in.png"]
     with pytest.raises(CheckpointError, match="nearest takes --strength from 0 to 1"):

@@ -149,7 +149,7 @@ def test_models_of_another_kind_are_refused_in_a_line(tiny_bundle, tmp_path):
     assert "has no tagger" in run(*words, tiny_bundle.path, code=1)
     assert "expected -o FOLDER" in run("image", tmp_path / "a.png", "--as-published", code=2)
     assert "goes without" in run("image", tmp_path / "a.png", "-o", tmp_path, "--as-published", "--keep-tones", code=2)
-    with pytest.raises(CheckpointError, match="`model` sd21"):
+    with pytest.raises(CheckpointError, match="--model sd21"):
         upscale_image(sample_image(0, 20, 30), model="lite", as_published=AsPublished())
     with pytest.raises(ValueError, match="strength"):
         upscale_image(

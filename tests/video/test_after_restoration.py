@@ -118,7 +118,7 @@ def test_the_controls_are_the_prefilters(tmp_path):
 
 
 def test_live_video_is_refused(chain, tmp_path):
-    with pytest.raises(CheckpointError, match="realtime=True"):
+    with pytest.raises(CheckpointError, match="--realtime"):
         upscale(write_clip(tmp_path / "in.mkv", FRAMES), "-", model=chain, video=VideoOptions(realtime=True))
 
 

@@ -48,7 +48,7 @@ def test_work_that_the_name_began_as_lite_x2_fast_still_counts(tmp_path):
         upscale(source, model="lite-x2-fast", encoding=lossless, progress=stop)
     assert upscale(source, model="fast", encoding=lossless).resumed == 24
     assert upscale(source, model="fast", encoding=lossless).already_finished
-    with pytest.raises(OutputError, match="overwrite=True"):
+    with pytest.raises(OutputError, match="--overwrite"):
         upscale(source, model="lite-x2-small", encoding=lossless)
     former, present = (settings_of(load_upscaler(name), None, True) for name in ("lite-x2-fast", "fast"))
     assert former[0] in present[1:]

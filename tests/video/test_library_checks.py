@@ -78,7 +78,7 @@ def test_a_target_is_checked_before_the_model_is_loaded(video, tmp_path, monkeyp
 
     monkeypatch.setattr(api.loading, "load_upscaler", load)
     (tmp_path / "out.mkv").write_text("theirs")
-    with pytest.raises(OutputError, match="overwrite=True"):
+    with pytest.raises(OutputError, match="--overwrite"):
         upscale(video, tmp_path / "out.mkv")
 
 

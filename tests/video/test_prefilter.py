@@ -95,5 +95,5 @@ def test_what_cannot_be_is_refused(cleaner, tmp_path):
     with pytest.raises(CheckpointError, match="load it again"):
         upscaler.with_options(UpscaleOptions(2))
     source = write_video(tmp_path / "in.mp4", [0, 512], size=(32, 48))
-    with pytest.raises(CheckpointError, match="realtime=True"):
+    with pytest.raises(CheckpointError, match="--realtime"):
         upscale(source, "-", model=upscaler, video=VideoOptions(realtime=True))
