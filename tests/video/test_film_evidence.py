@@ -138,8 +138,8 @@ def test_late_chroma_is_aligned_whatever_the_codec(tmp_path, delay_px, kind, shi
 
 @pytest.mark.integration
 @pytest.mark.parametrize("name", ["samples/birthday.mp4", "cli/web_ui/static/sample.mp4"])
-def test_the_samples_get_no_hints_for_film(name):
-    assert advise_repairs(probe(Path(__file__).parents[2] / name)) == []
+def test_the_samples_get_no_hints_for_film(name, tmp_path):
+    assert advise_repairs(probe(Path(__file__).parents[2] / name, tmp_path / "out.mp4")) == []
 
 
 @pytest.mark.slow
