@@ -1,7 +1,7 @@
 """Queue the open files as they are planned, and ask first what to do with earlier results."""
 
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from itertools import chain, count
@@ -16,7 +16,7 @@ from cli.web_ui.folders import Folders
 from cli.web_ui.planning import OpenFile, Planner
 from cli.web_ui.request import Request
 from cli.web_ui.work import build_item
-from osediff_video import MADE_EARLIER, MediaError, OseDiffError, OutputError, find_sources, read_frame
+from osediff_video import MADE_EARLIER, MediaError, OseDiffError, OutputError, find_sources
 from osediff_video.model_labels import label_model
 
 EARLIER = ("", "ask", "replace", "keep", "skip")
@@ -122,12 +122,12 @@ class Start:
         return request
 
     def find_fault(self, request: Request) -> str:
-        """Return why a source cannot be restored, or "". Planning a video takes a second, so a frame is tried first."""
-        if not request.is_image and request.source not in self.suspects:
-            with suppress(OseDiffError):
-                read_frame(request.source)
-                return ""
-        item = self.results.open_restorer(request).plan(build_item(request), estimate=False, quick=True)
+        """Return why a source cannot be restored, or "". Only a doubtful one is planned, which takes a second."""
+        restorer = self.results.open_restorer(request)
+        found = build_item(request)
+        if request.source not in self.suspects and restorer.can_open(found):
+            return ""
+        item = restorer.plan(found, estimate=False, quick=True)
         return item.summary if item.state == "failed" and not item.needs_overwrite else ""
 
     def report_refused(self) -> None:

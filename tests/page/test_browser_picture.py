@@ -73,6 +73,9 @@ def test_full_screen_keeps_the_toolbar_and_preview_stands_below_the_picture_on_a
     preview = box(page, "#preview")
     assert 0 <= preview["y"] - view["y"] - view["height"] < 20
     assert preview["y"] + preview["height"] < 844
+    button(page, "Preview").click()
+    button(page, "Save frame").wait_for(timeout=LONG_MS)
+    assert page.locator("#toolbar button").evaluate_all("all => all.every((one) => one.scrollWidth <= one.offsetWidth)")
 
 
 def test_a_preview_corrects_the_one_estimate(page):

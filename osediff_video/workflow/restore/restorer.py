@@ -12,9 +12,11 @@ from image_core.arguments import AnyPath, check_arguments
 from image_core.errors import OseDiffError
 from image_core.options import Engine, Precision
 from image_core.upscalers.interface import Upscaler
+from osediff_video.media.probe import probe
 from osediff_video.run import Progress
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
+from osediff_video.workflow.batch.planning import read_image_size
 from osediff_video.workflow.batch.room import check_disk
 from osediff_video.workflow.batch.runner import FILE_ERRORS, Runner, describe_failure
 from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
@@ -117,6 +119,19 @@ class Restorer:
         item: stays as found if there is work to do.
         """
         return self._check(item)[0] if item.state == "found" and item.target else item
+
+    @check_arguments
+    def can_open(self, item: RestoreItem) -> bool:
+        """Return whether the beginning of a source can be read. It is much quicker than `plan`, which says why not.
+
+        item: of `find_sources`.
+        """
+        read_start = read_image_size if item.kind == "photo" else probe
+        try:
+            read_start(item.source)
+        except FILE_ERRORS:
+            return False
+        return True
 
     @check_arguments
     def plan(self, item: RestoreItem, *, estimate: bool = True, quick: bool = False) -> RestoreItem:
