@@ -16,6 +16,7 @@ from tests.support.browser import (
     job,
     looking,
     open_source,
+    reload,
     shown_in,
     start,
     until,
@@ -117,7 +118,7 @@ def test_a_job_is_paused_survives_a_reload_and_its_result_plays_beside_the_sourc
     until(page, "/left.*frame 1[01]\\d.*output about/s.test(document.querySelector('#jobs').textContent)", LONG_MS)
     button(page, "Pause clip_x2.mp4").click()
     shown_in(row, "100 frames finished")
-    page.reload()
+    reload(page)
     shown_in(row, "100 frames finished")
     shown_in(page.locator("#summary"), "128x72")  # the source and the settings are back
     button(page, "Resume clip_x2.mp4").click()

@@ -15,6 +15,7 @@ from tests.support.browser import (
     control,
     looking,
     open_source,
+    reload,
     serving,
     shown_in,
     start,
@@ -51,7 +52,7 @@ def test_an_auto_slider_stands_at_its_value_and_a_nudge_starts_there(page, films
     assert auto.get_attribute("aria-pressed") == "false" and page.locator("#stale").is_visible()
     slider.press("Home")
     shown_in(value, "0.00")
-    page.reload()
+    reload(page)
     command_has(page, "--denoise 0")
 
     auto.click()
@@ -81,7 +82,7 @@ def test_rare_settings_are_folded_and_tell_when_they_are_set(page):
 def test_a_control_that_does_not_apply_is_disabled_with_the_reason(page, films):
     write_model(films / "mine.pth", compact(2))
     write_model(films / "cleaner.pth", compact(1))
-    page.reload()
+    reload(page)
     unfold(page, "upscaling")
     offered = page.locator("[name=prefilter] option:enabled", has_text=".pth")
     offered.wait_for(state="attached", timeout=LONG_MS)

@@ -9,7 +9,7 @@ import pytest
 
 from image_core.models.published import KNOWN
 from tests.support import published_files
-from tests.support.browser import LONG_MS, box, button, control, looking, serving, shown_in
+from tests.support.browser import LONG_MS, box, button, control, looking, reload, serving, shown_in
 
 pytestmark = pytest.mark.browser
 WEIGHTS = "osediff.pkl"
@@ -91,7 +91,7 @@ def test_osediff_is_offered_downloaded_across_a_restart_and_checked(chromium, pu
         visible = box(page, "#model-list")
         assert verdict["y"] + verdict["height"] <= visible["y"] + visible["height"]
         assert list_ranges(published) == ["", "bytes=40000-", "bytes=60000-", "bytes=80000-"]
-        page.reload()
+        reload(page)
         button(page, "Browse").click()
         shown_in(row, "Failed its check: the result")
         button(page, "Use OSEDiff").click()

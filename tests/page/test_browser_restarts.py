@@ -18,6 +18,7 @@ from tests.support.browser import (
     job,
     launch_gui,
     looking,
+    reload,
     running_gui,
     shown_in,
     start,
@@ -133,7 +134,7 @@ def test_a_hint_leaves_its_file_attached_and_a_bad_file_keeps_its_name(chromium,
         page.locator("#files .file", has_text="b.jpg").click()
         control(page, "Model").select_option(label="Fast")
         page.locator("#files .file", has_text="a tape").click()
-        page.reload()
+        reload(page)
         command_has(page, "--aspect 16:9")
         assert "--model lite-x2-small" in page.locator("#command").input_value()
         assert not page.locator("#own-settings").is_checked()

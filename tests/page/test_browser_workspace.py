@@ -7,7 +7,19 @@ import pytest
 from PIL import Image
 
 from osediff_video import Encoding, probe, upscale
-from tests.support.browser import MARKUP, button, clear, command_has, control, job, open_source, shown_in, start, until
+from tests.support.browser import (
+    MARKUP,
+    button,
+    clear,
+    command_has,
+    control,
+    job,
+    open_source,
+    reload,
+    shown_in,
+    start,
+    until,
+)
 
 pytestmark = pytest.mark.browser
 
@@ -117,7 +129,7 @@ def test_a_preset_changes_only_what_it_sets_and_a_saved_one_comes_back(page):
     button(page, "Save preset").click()
     page.locator("#save-preset").wait_for(state="hidden")
     control(page, "Preset").select_option("none")
-    page.reload()
+    reload(page)
     control(page, "Preset").select_option(label="Mine &amp; yours")
     open_source(page, MARKUP)
     for words in ("--deblur 0.4", "--interpolate 60", "--preset-file web"):

@@ -114,7 +114,7 @@ def looking(chromium, address, **settings):
     page.on("console", lambda message: failures.append(message.text) if is_failure(message) else None)
     page.on("dialog", lambda dialog: dialog.accept() if dialog.type == "confirm" else failures.append(dialog.message))
     page.goto(address)
-    shown_in(page.locator("#output-folder"), "Results go to")
+    wait_until_ready(page)
     yield page
     foreign = [url for url in asked if not url.startswith((address, "data:", "blob:"))]
     assert not foreign and not failures, (foreign, failures)
@@ -126,6 +126,16 @@ def page(chromium, served):
     with looking(chromium, served) as page:
         yield page
         page.request.post(f"{served}/api/remember", data={"settings": {}, "output": ""})  # the next test starts afresh
+
+
+def wait_until_ready(page):
+    """The buttons do nothing until the scripts have the server's setup."""
+    shown_in(page.locator("#output-folder"), "Results go to")
+
+
+def reload(page):
+    page.reload()
+    wait_until_ready(page)
 
 
 def button(page, name):
