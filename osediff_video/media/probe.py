@@ -33,6 +33,12 @@ ALWAYS_ALPHA = ("rgba", "bgra", "argb", "abgr")
 STREAMED, MICROSECONDS = ("mpegts", "mpeg", "flv", "wtv"), 1_000_000
 """Formats of what was cut out of a stream: their clock began at another time, up to 26 hours before."""
 
+LATE_START_S = Fraction(1, 10)
+"""Reordered frames and the priming of audio delay the first frame by less."""
+
+TAIL_S = 10
+"""So much of a file's end is read where seeking beyond it finds nothing, as in FLV without an index."""
+
 ONE = 1 << 16
 QUARTER_TURNS = {
     90: (0, -ONE, 0, ONE, 0, 0, 0, 0, 1 << 30),
@@ -59,7 +65,8 @@ def probe(path: Path) -> VideoInfo:
         said = int(context.colorspace), int(context.color_primaries), int(context.color_trc)  # before it decodes
         hidden_alpha = announces_alpha(stream) and stream.codec_context.name in ALPHA_DECODER
         frame = first_frame(container, stream, path)
-        duration_s = video_duration(container, stream, path)
+        begins_s = Fraction(0) if frame.pts is None else frame.pts * ticks(stream)
+        duration_s = video_duration(container, stream, path, begins_s)
         matrix = display_matrix(frame)
         orientation = orientation_of(matrix) if matrix else UPRIGHT
         crop = cropping(stream)
@@ -92,7 +99,7 @@ def probe(path: Path) -> VideoInfo:
             crop=crop,
             light=light_of(frame),
             interlaced=frame.interlaced_frame,
-            begins_s=Fraction(0) if frame.pts is None else frame.pts * ticks(stream),
+            begins_s=begins_s,
             zero_s=Fraction(container.start_time or 0, MICROSECONDS)
             if container.format.name in STREAMED
             else Fraction(0),
@@ -204,24 +211,39 @@ def has_opacity(frame: VideoFrame) -> bool:
     return alpha is not None and bool(alpha.any())
 
 
-def video_duration(container: InputContainer, stream: VideoStream, path: Path) -> float | None:
-    """Return the length of the video itself in seconds; that of the file is the length of its longest stream."""
+def video_duration(
+    container: InputContainer, stream: VideoStream, path: Path, begins_s: Fraction = Fraction(0)
+) -> float | None:
+    """Return the length of the video itself in seconds; that of the file is the length of its longest stream.
+
+    begins_s: time of the first frame. If that is late, headers and tags give the length or the end, by the muxer.
+    """
+    is_late = begins_s > LATE_START_S
     is_matroska = "matroska" in container.format.name  # whose tracks get the duration of the file from FFmpeg
-    if stream.duration and stream.time_base and not is_matroska:
+    is_late_asf = is_late and container.format.name == "asf"
+    if stream.duration and stream.time_base and not (is_matroska or is_late_asf):
         return float(stream.duration * stream.time_base)
-    whole_s = container.duration / MICROSECONDS if container.duration else None
-    if whole_s is None or len(container.streams) == 1:
+    if not container.duration:
+        return None
+    whole_s = container.duration / MICROSECONDS
+    if not is_late and len(container.streams) == 1:
         return whole_s
-    own_s = tagged_duration(stream.metadata) or (None if path == PIPE else last_time(path, whole_s))
-    return min(whole_s, float(own_s or whole_s))
+    if not is_late and (tagged_s := tagged_duration(stream.metadata)):
+        return min(whole_s, float(tagged_s))
+    end_s = None if path == PIPE else last_time(path, whole_s)
+    return min(whole_s, float(end_s - begins_s)) if end_s and end_s > begins_s else whole_s
 
 
 def last_time(path: Path, whole_s: float) -> Fraction | None:
     """Return when the last frame ends, by reading on from the last key frame; None where seeking fails."""
     with suppress_damage(av.FFmpegError, MediaError), open_container(path) as container:
         stream = video_stream(container, path)
-        container.seek(round(Fraction(whole_s) / ticks(stream)) + (stream.start_time or 0), stream=stream)
-        return max(map(end_of, readable_packets(container, [stream])), default=None)
+        after_end = round(Fraction(whole_s) / ticks(stream)) + (stream.start_time or 0)
+        before_end_s = max(0, (container.start_time or 0) / MICROSECONDS + whole_s - TAIL_S)
+        for place in (after_end, round(before_end_s / ticks(stream))):
+            container.seek(place, stream=stream)
+            if end_s := max(map(end_of, readable_packets(container, [stream])), default=None):
+                return end_s
     return None
 
 

@@ -63,6 +63,15 @@ def test_a_still_of_minutes_fits_into_mp4(tmp_path):
     ]
 
 
+@pytest.mark.parametrize("sound_from", [None, Fraction(0), Fraction(10)])
+@pytest.mark.parametrize("suffix", [".mkv", ".nut", ".flv", ".asf", ".mp4", ".ts"])
+def test_a_late_start_does_not_lengthen_the_video(tmp_path, suffix, sound_from):
+    times = [512 * (250 + n) for n in range(50)]
+    codec = "msmpeg4" if suffix == ".asf" else "libx264"
+    source = write_video(tmp_path / f"in{suffix}", times, codec=codec, sound_from=sound_from)
+    assert probe(source).frame_count_estimate == pytest.approx(len(times), abs=1)
+
+
 def test_a_missing_frame_or_a_moved_one_is_noticed(tmp_path):
     source = write_video(tmp_path / "in.mp4", STEADY)
     facts = probe(source)
