@@ -38,7 +38,7 @@ WITHOUT_FILES = {
 BUNDLED_LICENCE = "Apache-2.0"
 BUNDLED_NAME = re.compile(r"(?<![\w-])lite(-x2)?(-faithful|-small)?(?![\w-])")
 RESOURCES = {"vram": "GPU memory", "ram": "RAM", "disk": "disk to install"}
-UNTESTED = "Untested with its real weights."
+UNTESTED = "Untested with its real weights: we have run only a stand-in. Check your first results."
 
 
 def list_rows(models: list[ModelInfo]) -> list[dict[str, Any]]:

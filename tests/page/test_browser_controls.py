@@ -70,7 +70,7 @@ def test_rare_settings_are_folded_and_tell_when_they_are_set(page):
     for words in ("--preset-file film-scan", "--scale 2", "--codec x265"):
         command_has(page, words)
     planned = page.get_by_role("region", name="Restoration").locator(".automatic").count()
-    assert button(page, "More restoration settings").inner_text() == f"More ({3 + planned} set)"
+    assert button(page, "More restoration settings").inner_text() == f"More ({3 + planned} in use)"
     unfold(page, "restoration")
     control(page, "Exact colours").uncheck()
     command_has(page, "--no-keep-tones")

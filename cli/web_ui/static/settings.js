@@ -142,7 +142,7 @@ function showGroup(name) {
   const changed = rare.filter((one) => !one.field.disabled && String(one.read()) !== String(presets.none.settings[one.name]));
   section.hidden = !shown.length;
   more.hidden = !rare.length;
-  more.textContent = changed.length ? `More (${changed.length} set)` : 'More';
+  more.textContent = changed.length ? `More (${changed.length} in use)` : 'More';
   more.title = rare.map((one) => one.label).join(', ');
   for (const [number, one] of shown.entries()) {  // neighbours with the same reason show it once, below the last
     const next = shown[number + 1];
