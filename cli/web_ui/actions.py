@@ -7,7 +7,6 @@ import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, fields, replace
-from functools import cached_property
 from pathlib import Path
 from typing import Any
 
@@ -18,7 +17,6 @@ from cli.web_ui.facts import describe_presets, entry_facts, plan_facts
 from cli.web_ui.folders import AUTOMATIC, Folders
 from cli.web_ui.form import PREFIX, RESTORATION_CONTROLS, offered_options
 from cli.web_ui.geometry import geometry_of
-from cli.web_ui.memory import Memory
 from cli.web_ui.presets import SAVED, save_preset
 from cli.web_ui.queue import Queue
 from cli.web_ui.request import NO_PRESET, Request
@@ -120,10 +118,6 @@ class Actions:
     estimated: tuple[object, Damage | None] = (None, None)
     estimates: Estimates = field(default_factory=Estimates)
 
-    @cached_property
-    def memory(self) -> Memory:
-        return Memory(self.queue.folder)
-
     def request(self, source: str, controls: Controls) -> Request:
         """Return what the controls ask for, without a target. Raises OseDiffError or ValueError."""
         crf, options = controls.crf.strip(), dict(controls.options)
@@ -190,7 +184,7 @@ class Actions:
     def remember(self, settings: dict[str, Any], output: str) -> None:
         """Keep the settings for the next start. That serves the output folder, so it must be served now."""
         place = self.folders.resolve_path(output) if output else None
-        self.memory.store_settings(settings, str(place) if place and self.folders.serves(place) else "")
+        self.queue.memory.store_settings(settings, str(place) if place and self.folders.serves(place) else "")
 
     def target(self, usual: str, controls: Controls, source: str = "") -> Path:
         """Return the path of the output: the typed name, or the usual one, numbered if taken. Raises OutputError."""
@@ -268,13 +262,10 @@ class Actions:
         """Return the rows of the queue. is_local: the browser runs on this machine."""
         entries = self.queue.listed()
         first = next((entry for entry in entries if entry.state == "waiting"), None)
-        rows = []
-        for entry in entries:
-            row = entry_facts(entry, self.folders, is_local, entry is first)
-            if self.queue.waits_for_folder(entry):
-                row |= {"detail": f"{entry.request.output} is missing; connect its drive", "seconds": None, "key": None}
-            rows.append(row)
-        return rows
+        return [
+            entry_facts(entry, self.folders, is_local, entry is first, self.queue.waits_for_folder(entry))
+            for entry in entries
+        ]
 
 
 def list_unused(request: Request) -> set[str]:

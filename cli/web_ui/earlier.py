@@ -34,21 +34,26 @@ class EarlierResults:
         """Return a request's item as `Restorer.check` does. Raises ValueError."""
         return self.open_restorer(request).check(build_item(request))
 
-    def follow(self, request: Request) -> Request:
-        """Return the request with the place of its finished result, if that is in an earlier output folder.
+    def follow(self, request: Request) -> tuple[Request, RestoreItem]:
+        """Return the request and its checked item, in an earlier output folder if only that has the result.
+
+        Raises ValueError.
+        """
+        item = self.check(request)
+        if item.state != MADE_EARLIER:
+            for moved in self._list_candidates(request):
+                if (earlier := self.check(moved)).state == MADE_EARLIER:
+                    return moved, earlier
+        return request, item
+
+    def _list_candidates(self, request: Request) -> Iterator[Request]:
+        """Yield the request as it was in other output folders. Earlier releases used the current folder.
 
         Only the personal web UI looks there, and only while the user has chosen neither a folder nor a name.
         """
         is_default = request.output == self.folders.output and not request.is_named
         if not (self.folders.is_personal and is_default):
-            return request
-        for moved in self._list_candidates(request):
-            if self.check(moved).state == MADE_EARLIER:
-                return request if self.check(request).state == MADE_EARLIER else moved
-        return request
-
-    def _list_candidates(self, request: Request) -> Iterator[Request]:
-        """Yield the request as it was in other output folders. Earlier releases used the current folder."""
+            return
         source = Path(request.source)
         usual = [folder / FOLDER for folder in (*source.parents, *self.folders.roots)]
         for output in dict.fromkeys((*self.outputs, *usual)):

@@ -69,10 +69,15 @@ def locate_entry(folder: Path, number: int) -> Path:
     return folder / f"{number:06d}.json"
 
 
-def read_entries(folder: Path) -> list[Entry]:
-    """Return the entries of a queue in their order. Other files, such as the copies of a sync tool, are ignored."""
+def list_numbers(folder: Path) -> list[int]:
+    """Return the numbers of a queue's entries. Other files, such as the copies of a sync tool, are ignored."""
     files = [file for file in folder.glob("*.json") if file.stem.isdecimal() and file.is_file()]
-    entries = [read_entry(file) for file in files if file == locate_entry(folder, int(file.stem))]
+    return [int(file.stem) for file in files if file == locate_entry(folder, int(file.stem))]
+
+
+def read_entries(folder: Path) -> list[Entry]:
+    """Return the entries of a queue in their order."""
+    entries = [read_entry(locate_entry(folder, number)) for number in list_numbers(folder)]
     return sorted(entries, key=lambda entry: entry.place)
 
 

@@ -166,13 +166,19 @@ def estimate_of(preview: Preview) -> str:
     return f"time {clock(preview.whole_s)}{size}"
 
 
-def entry_facts(entry: Entry, folders: Folders, is_local: bool, is_next: bool = False) -> dict[str, Any]:
-    """Return one row of the queue. is_local: the browser runs on this machine. is_next: none waits before it."""
+def entry_facts(
+    entry: Entry, folders: Folders, is_local: bool, is_next: bool = False, lacks_folder: bool = False
+) -> dict[str, Any]:
+    """Return one row of the queue.
+
+    is_local: the browser runs on this machine. is_next: none waits before it. lacks_folder: its drive is gone.
+    """
     target = Path(entry.request.target)
     of_result = ["compare", "download"] * target.is_file() + ["reveal"] * is_local if entry.state == "done" else []
     of_failure = ["log"] if entry.is_damaged else ["resume", "log"]
     actions = {"done": [*of_result, "log"], "failed": of_failure, "paused": ["resume"]}.get(entry.state)
     has_failed = entry.state == "failed" and not entry.is_damaged
+    missing = f"{entry.request.output} is missing; connect its drive"
     return {
         "number": entry.number,
         "name": Path(entry.request.source).name if has_failed else target.name,
@@ -180,10 +186,10 @@ def entry_facts(entry: Entry, folders: Folders, is_local: bool, is_next: bool = 
         "source": entry.request.source,
         "state": entry.state,
         "share": compute_share(entry),
-        "seconds": estimate_rest(entry),
-        "key": entry.request.key if entry.state in OPEN else None,
+        "seconds": None if lacks_folder else estimate_rest(entry),
+        "key": entry.request.key if entry.state in OPEN and not lacks_folder else None,
         "report": f"report/{entry.number}/{REPORT}" if entry.request.restore_into and entry.state == "done" else None,
-        "detail": shortened(detail_of(entry), folders),
+        "detail": missing if lacks_folder else shortened(detail_of(entry), folders),
         "lines": [shortened(line, folders) for line in entry.lines],
         "actions": [*(actions or ["pause"]), "remove"] + ["next"] * (entry.state == "waiting" and not is_next),
     }

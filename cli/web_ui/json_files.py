@@ -5,6 +5,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from image_core.storage.files import write_whole
+
 
 def read_json(file: Path) -> dict[str, Any]:
     """Return the object in a file; an empty one if the file is missing or damaged."""
@@ -16,7 +18,5 @@ def read_json(file: Path) -> dict[str, Any]:
 
 
 def write_json(file: Path, values: dict[str, Any]) -> None:
-    """Replace a file, whole or not at all. Raises OSError."""
-    part = file.with_suffix(".part")
-    part.write_text(json.dumps(values), encoding="utf-8")
-    part.replace(file)
+    """Replace a file, whole or not at all, even if the power fails. Raises OSError."""
+    write_whole(file, json.dumps(values))

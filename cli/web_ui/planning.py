@@ -79,8 +79,7 @@ class Planner:
         looked, item = self._look_at(file)
         facts = self.actions.describe(looked, item.preset or "chosen", item.command)
         automatic = list_automatic(looked.request, item)
-        results = self.find_earlier()
-        checked = results.check(results.follow(looked.request))
+        _, checked = self.find_earlier().follow(looked.request)
         target = checked.target if checked.state == MADE_EARLIER and checked.target else looked.task.target
         return facts | describe_item(item) | {"automatic": automatic, "place": self.locate(target)}
 
@@ -98,15 +97,15 @@ class Planner:
         earlier = ""
         if item.target:
             with arguments_checked():
-                request = self.find_earlier().follow(self.name_result(request, file, item))
+                request, checked = self.find_earlier().follow(self.name_result(request, file, item))
             with self.estimates.lend(self.actions.queue) as models:
-                item, earlier = plan_request(request, models)
+                item, earlier = plan_request(request, models, checked)
         if item.state != "planned":
             return facts | {"state": item.state, "summary": shortened(item.summary, self.folders)}
         return facts | describe_item(item) | self._estimate(request, item.seconds, item.bytes) | {"earlier": earlier}
 
     def find_earlier(self) -> EarlierResults:
-        return EarlierResults(self.folders, self.actions.memory.recall_outputs())
+        return EarlierResults(self.folders, self.actions.queue.memory.recall_outputs())
 
     def list_estimates(self, keys: list[str]) -> dict[str, Any]:
         """Return the present time and size of files, by the `key` of their findings."""
@@ -167,15 +166,17 @@ class Planner:
         return Looked(request, plan, model, disabled_controls(request, model, plan), task), item
 
 
-def plan_request(request: Request, models: ModelCache | None = None) -> tuple[RestoreItem, str]:
+def plan_request(
+    request: Request, models: ModelCache | None = None, checked: RestoreItem | None = None
+) -> tuple[RestoreItem, str]:
     """Return a file's plan even if it has a result, and what that is. Raises OutputError.
 
     It is "finished", "other" for other settings, "taken" for a file that is not of this source, or "" for none.
-    models: for an estimate.
+    models: for an estimate. checked: the request's item, if `Restorer.check` has seen it already.
     """
     with arguments_checked():
         found = build_item(request)
-        checked = create_restorer(request).check(found)
+        checked = checked or create_restorer(request).check(found)
         earlier = ""
         if checked.needs_overwrite:
             earlier = "taken" if checked.state == "failed" else "other"

@@ -28,6 +28,7 @@ from cli.web_ui.entries import (
     write_entry,
 )
 from cli.web_ui.folders import is_present
+from cli.web_ui.memory import Memory
 from cli.web_ui.reports import Reports
 from cli.web_ui.request import Request
 from cli.web_ui.work import MODELS, Work
@@ -69,6 +70,7 @@ class Queue:
         self.held_by = 0
         self.has_folder: dict[Path, bool] = {}
         self.reports = Reports(folder)
+        self.memory = Memory(folder)
         self.awake = ExitStack()
         folder.mkdir(parents=True, exist_ok=True)
         self.lock = make_lock(folder / "lock")
@@ -98,12 +100,14 @@ class Queue:
             if any(one.request.target == request.target and one.state in OPEN for one in self.entries.values()):
                 raise OutputError(f"{Path(request.target).name}: is in the queue already")
             entry = Entry(max(self.entries, default=0) + 1, request, stamp)
+            failed = self._list_outdated(entry, "failed")
+            entry.begun = any(old.begun for old in failed)  # so that cancelling discards their segments
             try:
                 write_entry(self._file(entry.number), entry)
             except OSError as error:
                 raise OutputError(f"the queue cannot be saved in {self.folder} ({error.strerror})") from error
             self.entries[entry.number] = entry
-            self._remove_outdated(entry, "failed")
+            self._forget(failed)
             self.changed.notify_all()
         return entry
 
@@ -271,7 +275,7 @@ class Queue:
             entry.frames = None if removed else frames_of(entry.request)
             self._save(entry)
             if state == "done":
-                self._remove_outdated(entry, "done")
+                self._forget(self._list_outdated(entry, "done"))
         if removed and state != "done" and entry.begun:
             try:
                 discard_unfinished(Path(entry.request.target))
@@ -280,14 +284,20 @@ class Queue:
                     self.entries[entry.number] = entry
                     self._end(entry, "failed", (str(error),))
 
-    def _remove_outdated(self, new: Entry, state: State) -> None:
-        """Remove the entries of a state that a new one for the same result makes pointless."""
-        for old in [one for one in self.entries.values() if one.state == state and one is not new]:
+    def _list_outdated(self, new: Entry, state: State) -> list[Entry]:
+        """Return the entries of a state that a new one for the same result makes pointless."""
+
+        def is_outdated(old: Entry) -> bool:
             is_retried = state == "failed" and old.request.source == new.request.source and not old.begun
-            if is_retried or old.request.target == new.request.target:
-                del self.entries[old.number]
-                with suppress(OSError):
-                    self._file(old.number).unlink()
+            return is_retried or old.request.target == new.request.target
+
+        return [old for old in self.entries.values() if old.state == state and old is not new and is_outdated(old)]
+
+    def _forget(self, entries: list[Entry]) -> None:
+        for entry in entries:
+            del self.entries[entry.number]
+            with suppress(OSError):
+                self._file(entry.number).unlink()
 
     def _load(self) -> None:
         """Read the requests of an earlier program; what ran then waits."""

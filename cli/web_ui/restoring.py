@@ -108,8 +108,7 @@ class Start:
         """Return a request to queue and note its conflict; None if nothing is to be done. Raises OseDiffError."""
         if self.is_queued(request):
             raise OutputError(f"{Path(request.source).name}: is in the queue already")
-        request = self.results.follow(request)
-        item = self.results.check(request)
+        request, item = self.results.follow(request)
         if item.state == MADE_EARLIER:
             return None if str(item.target) in self.finished else request
         if reason := self.find_fault(request):

@@ -76,7 +76,7 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         return answer(facts | {"revision": actions.estimates.revision})
 
     def setup(_: Request) -> Response:
-        remembered = actions.memory.recall_settings()
+        remembered = actions.queue.memory.recall_settings()
         return answer(setup_facts(actions.folders, uploads.LARGEST_BYTES) | {"remembered": remembered})
 
     async def upload(request: Request) -> Response:

@@ -14,10 +14,8 @@ import platformdirs
 from filelock import Timeout
 
 from cli.web_ui.actions import Actions
-from cli.web_ui.entries import read_entries
 from cli.web_ui.estimates import Estimates
 from cli.web_ui.folders import LOOPBACK, Folders, create_folder, make_folders, make_personal_folders
-from cli.web_ui.memory import Memory
 from cli.web_ui.queue import Queue, is_locked
 from cli.web_ui.takeover import queue_folder, take_over
 from cli.web_ui.uploads import remove_unneeded
@@ -90,7 +88,7 @@ def starting(note: Path) -> Iterator[None]:
 
     note: the file in which a running web UI keeps its address.
     """
-    create_folder(note.parent)
+    create_folder(note.parent.parent)
     deadline = time.monotonic() + LONGEST_WAIT_S
     try:
         with make_lock(note.parent.parent / "start.lock", LONGEST_WAIT_S):
@@ -147,22 +145,21 @@ def listening(host: str, port: int) -> Iterator[socket.socket]:
 def working(folders: Folders, work: Work) -> Iterator[tuple[Actions, Views]]:
     """Yield what answers the web UI, with the queue running; previews are removed at the end. Raises OutputError."""
     place = queue_folder(folders)
-    create_folder(place)
     take_over(folders, place)
-    if folders.is_personal:
-        folders = add_earlier_places(folders, place)
     estimates = Estimates()
     queue = Queue(place, estimates.wrap(work))
     estimates.corrected = lambda: queue.revise(estimates.estimate_seconds)
+    if folders.is_personal:
+        folders = add_earlier_places(folders, queue)
     with tempfile.TemporaryDirectory(prefix="osediff-page-", ignore_cleanup_errors=True) as views, queue:
         remove_unneeded(folders.uploads, place.parent)
         yield Actions(folders, queue, estimates=estimates), Views(folders, queue, Path(views), estimates=estimates)
 
 
-def add_earlier_places(folders: Folders, place: Path) -> Folders:
+def add_earlier_places(folders: Folders, queue: Queue) -> Folders:
     """Return the folders with the sources and outputs of a queue, which starts in other folders have served."""
-    requests = [entry.request for entry in reversed(read_entries(place)) if not entry.is_damaged]
-    memory = Memory(place)
+    requests = [entry.request for entry in reversed(queue.listed()) if not entry.is_damaged]
+    memory = queue.memory
     memory.store_outputs(request.restore_into for request in requests)
     paths = [*memory.recall_outputs(), memory.recall_settings()["output"]]
     paths += [path for request in requests for path in (request.source, request.target)]

@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 import platformdirs
 from filelock import Timeout
 
-from cli.web_ui.entries import Entry, locate_entry, read_entries
+from cli.web_ui.entries import Entry, list_numbers, locate_entry, read_entries
 from cli.web_ui.folders import LOOPBACK, Folders, locate_personal_output
 from cli.web_ui.json_files import read_json, write_json
 from image_core.storage.locks import make_lock
@@ -43,6 +43,7 @@ def hash_folders(*folders: Path) -> str:
 
 def take_over(folders: Folders, place: Path) -> None:
     """Move the entries that belong to a web UI into its queue, before that is opened. Raises OSError."""
+    place.mkdir(parents=True, exist_ok=True)
     (place / CLAIM).touch()
     queues = place.parent
     if place.name == PERSONAL:
@@ -74,7 +75,7 @@ def move_entries(queue: Path, place: Path, is_wanted: Callable[[Entry], bool] = 
     entries = [entry for entry in read_entries(queue) if is_wanted(entry)]
     if not entries:
         return
-    last = max((entry.number for entry in read_entries(place)), default=0)
+    last = max(list_numbers(place), default=0)
     with suppress(Timeout), make_lock(queue / "lock"):
         for number, entry in enumerate(entries, last + 1):
             file = locate_entry(queue, entry.number)

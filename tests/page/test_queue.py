@@ -133,6 +133,28 @@ def test_a_cancelled_request_leaves_nothing_behind_and_touches_nothing_else(tmp_
     assert sorted(path.name for path in tmp_path.iterdir()) == ["in.mkv", "queue"] and video.read_bytes() == before
 
 
+def test_a_request_that_replaces_a_failed_one_takes_over_its_unfinished_work(tmp_path, request_of):
+    def fail_late(request, progress):
+        def report(now):
+            progress(now)
+            if now.kept:
+                raise MediaError("cannot be read")
+
+        return PLAIN(request, report)
+
+    with Queue(tmp_path / "queue", fail_late) as queue:
+        queue.add(request_of)
+        until(lambda: state(queue) == "failed")
+    stopped = Queue(queue.folder, PLAIN)
+    number = stopped.add(request_of).number
+    stopped.lock.release()
+    assert job_folder(tmp_path / "out.mkv").exists()
+    restarted = Queue(queue.folder, PLAIN)
+    restarted.remove(number)
+    restarted.lock.release()
+    assert not restarted.listed() and not job_folder(tmp_path / "out.mkv").exists()
+
+
 def test_a_cancelled_request_that_never_began_discards_no_work_of_others(tmp_path, request_of):
     theirs = job_folder(tmp_path / "out.mkv")
     theirs.mkdir()

@@ -54,7 +54,6 @@ def write_old_queue(folder, *names, output=None, address="http://127.0.0.1:7860"
 def start(folders):
     """Return the names of the sources in the queue that a web UI starts with."""
     place = queue_folder(folders)
-    place.mkdir(parents=True, exist_ok=True)
     take_over(folders, place)
     return [Path(entry.request.source).name for entry in read_entries(place)]
 
@@ -115,11 +114,12 @@ def test_files_of_the_queue_stay_readable_and_their_neighbours_do_not(home):
     write_old_queue(data, "1.mp4")
     start(make_personal(home))
     place = queue_folder(make_personal(home))
-    folders = add_earlier_places(make_personal(home), place)
+    queue = Queue(place, print)
+    folders = add_earlier_places(make_personal(home), queue)
     assert folders.serves(data / "1.mp4")
     assert not folders.serves(data / "2.mp4")
-    locate_entry(place, 1).unlink()
-    assert add_earlier_places(make_personal(home), place).serves(data / "Restored/1.mp4")
+    queue.remove(1)
+    assert add_earlier_places(make_personal(home), queue).serves(data / "Restored/1.mp4")
 
 
 def test_a_chosen_output_folder_is_served_again_and_no_other_can_be_remembered(home, monkeypatch):
@@ -129,7 +129,7 @@ def test_a_chosen_output_folder_is_served_again_and_no_other_can_be_remembered(h
         monkeypatch.chdir(current)
         Actions(make_personal(home), queue).remember({}, str(data))
         monkeypatch.chdir(home)
-        assert add_earlier_places(make_personal(home), queue.folder).serves(data) == is_served
+        assert add_earlier_places(make_personal(home), queue).serves(data) == is_served
 
 
 def test_sources_outside_the_home_folder_keep_their_whole_path(home, monkeypatch):
