@@ -22,6 +22,9 @@ from osediff_video.workflow.batch.estimate import estimate_job
 from osediff_video.workflow.size_estimate import weigh_whole, whole_bytes
 from osediff_video.workflow.still import around
 
+MOST_STARTUP = 0.25
+"""Share of a sample's time that may count as start-up: the first frame also waits for work on later ones."""
+
 
 @dataclass(frozen=True)
 class Sample:
@@ -105,11 +108,19 @@ def run_sample(
         result = upscale_planned(plan, upscaler, sample.finished, progress=progress, planned=planned)
         return Sample(result, part, frames)
     weight = weigh_whole(plan, sample.plan.encoder, sample.whole, frames)
-    result = upscale_planned(plan, upscaler, progress=progress, planned=planned)
+    startup_s = 0.0
+
+    def report(state: Progress) -> None:
+        nonlocal startup_s
+        startup_s = startup_s or state.startup_s
+        progress(state)
+
+    result = upscale_planned(plan, upscaler, progress=report, planned=planned)
+    once_s = min(startup_s, MOST_STARTUP * result.elapsed_s)
     model = choose_job_model(plan, upscaler)
     sampled = result.frames * frames / (plan.output_frames(frames) or frames)  # in source frames
-    frame_s = result.elapsed_s / estimate_job(plan, model, max(1, round(sampled)), 1.0)
-    whole_s = estimate_job(plan, model, frames, frame_s)
+    frame_s = (result.elapsed_s - once_s) / estimate_job(plan, model, max(1, round(sampled)), 1.0)
+    whole_s = once_s + estimate_job(plan, model, frames, frame_s)
     return Sample(result, part, plan.output_frames(frames), whole_bytes(plan, result, frames, weight), whole_s)
 
 

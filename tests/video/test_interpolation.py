@@ -239,7 +239,8 @@ def test_a_timecode_is_converted(name, tmp_path):
         assert result.streams.video[0].metadata["timecode"] == "01:00:00:48"
 
 
-def test_probe_presets_and_previews_know_the_new_rate(tmp_path):
+def test_probe_presets_and_previews_know_the_new_rate(tmp_path, monkeypatch):
+    monkeypatch.setattr("osediff_video.workflow.sample.MOST_STARTUP", 0)
     source, preset = clip(tmp_path / "in.mkv", pans(10)), tmp_path / "smooth.toml"
     preset.write_text('model = "none"\n[video]\ninterpolate = 50\n')
     assert "50 fps (about 20 frames)" in run("probe", source, "--preset-file", preset)
