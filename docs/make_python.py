@@ -30,7 +30,7 @@ GROUPS = {
     ),
     "Errors": (
         "OseDiffError", "CheckpointError", "DownloadError", "ImageError", "MediaError", "ModelNotFoundError",
-        "OutOfMemoryError", "OutputError", "PresetError", "StageError",
+        "OtherJobError", "OutOfMemoryError", "OutputError", "PresetError", "StageError",
     ),
     "Version": ("__version__",),
 }  # fmt: skip

@@ -8,6 +8,7 @@ OseDiffError
 ├── MediaError           a video that cannot be read or written
 │   └── ReadError        a disk or share that keeps failing; also an ImageError
 ├── OutputError          a target that exists, cannot be written, or equals its source
+│   └── OtherJobError    unfinished work with other settings, or a damaged record of it
 ├── PresetError          a preset with an unknown key or a wrong value
 ├── RecipeError          a recipe of training with an unknown key or a wrong value, or what it names
 ├── StageError           a stage of the chain that fails, or yields the wrong frames
@@ -49,6 +50,10 @@ class ReadError(MediaError, ImageError):
 
 class OutputError(OseDiffError):
     """Report a target that exists already, cannot be written, or is the source itself."""
+
+
+class OtherJobError(OutputError):
+    """Report unfinished work at the target that cannot be resumed as asked. `discard_unfinished` removes it."""
 
 
 class PresetError(OseDiffError):

@@ -14,7 +14,7 @@ from cli.web_ui.disabled import disabled_controls, overridden
 from cli.web_ui.entries import OPEN, Entry
 from cli.web_ui.estimates import Estimates
 from cli.web_ui.facts import describe_presets, entry_facts, plan_facts
-from cli.web_ui.folders import AUTOMATIC, Folders
+from cli.web_ui.folders import AUTOMATIC, MODEL_FILES, Folders
 from cli.web_ui.form import PREFIX, RESTORATION_CONTROLS, offered_options
 from cli.web_ui.geometry import geometry_of
 from cli.web_ui.presets import SAVED, save_preset
@@ -182,9 +182,15 @@ class Actions:
         return describe_presets() | {"name": SAVED + path.stem}
 
     def remember(self, settings: dict[str, Any], output: str) -> None:
-        """Keep the settings for the next start. That serves the output folder, so it must be served now."""
-        place = self.folders.resolve_path(output) if output else None
-        self.queue.memory.store_settings(settings, str(place) if place and self.folders.serves(place) else "")
+        """Keep the settings for the next start. That serves their output folder and models, if they are served now."""
+        models = [one for one in settings.values() if isinstance(one, str) and one.lower().endswith(MODEL_FILES)]
+        served_models = list(filter(None, map(self._resolve_served, models)))
+        self.queue.memory.store_settings(settings, self._resolve_served(output) if output else "", served_models)
+
+    def _resolve_served(self, words: str) -> str:
+        """Return the absolute form of a path if it is served, else "". Raises MediaError."""
+        place = self.folders.resolve_path(words)
+        return str(place) if self.folders.serves(place) else ""
 
     def target(self, usual: str, controls: Controls, source: str = "") -> Path:
         """Return the path of the output: the typed name, or the usual one, numbered if taken. Raises OutputError."""
@@ -242,12 +248,16 @@ class Actions:
         return self.queue.add(request)
 
     def act(self, number: int, action: str, is_local: bool = True) -> None:
-        """Pause, resume, remove or prioritize a job, or show its result in the file manager. Raises OseDiffError."""
-        actions = {"pause": self.queue.pause, "resume": self.queue.resume, "remove": self.queue.remove}
+        """Do what a button of a job's row says. Raises OseDiffError."""
+        actions = {
+            "pause": self.queue.pause,
+            "resume": self.queue.resume,
+            "restart": self.queue.restart,
+            "remove": self.queue.remove,
+            "next": self.queue.run_next,
+        }
         if action in actions:
             actions[action](number)
-        elif action == "next":
-            self.queue.run_next(number)
         elif action == "reveal" and is_local:
             reveal(Path(self.finished(number).request.target))
 
@@ -263,7 +273,7 @@ class Actions:
         entries = self.queue.listed()
         first = next((entry for entry in entries if entry.state == "waiting"), None)
         return [
-            entry_facts(entry, self.folders, is_local, entry is first, self.queue.waits_for_folder(entry))
+            entry_facts(entry, self.folders, is_local, entry is first, self.queue.find_missing_folder(entry))
             for entry in entries
         ]
 

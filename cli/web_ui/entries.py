@@ -28,6 +28,7 @@ class Entry:
     rank: its place in the queue after a reordering; None is its number.
     total: frames of the whole result, once it has run.
     origin: name of the earlier release's queue that it was taken from.
+    is_blocked: as in `Outcome`.
     """
 
     number: int
@@ -44,6 +45,7 @@ class Entry:
     rank: float | None = None
     total: int | None = None
     origin: str = ""
+    is_blocked: bool = False
 
     @property
     def place(self) -> float:
@@ -128,6 +130,7 @@ def parse_entry(number: int, values: dict[str, Any]) -> tuple[Entry, list[str]]:
         rank=None if rank is None else float(rank),
         total=None if total is None else int(total),
         origin=str(values.get("origin", "")),
+        is_blocked=bool(values.get("is_blocked")),
     )
     return entry, unknown
 

@@ -167,18 +167,17 @@ def estimate_of(preview: Preview) -> str:
 
 
 def entry_facts(
-    entry: Entry, folders: Folders, is_local: bool, is_next: bool = False, lacks_folder: bool = False
+    entry: Entry, folders: Folders, is_local: bool, is_next: bool = False, missing: Path | None = None
 ) -> dict[str, Any]:
     """Return one row of the queue.
 
-    is_local: the browser runs on this machine. is_next: none waits before it. lacks_folder: its drive is gone.
+    is_local: the browser runs on this machine. is_next: none waits before it. missing: the folder that it waits for.
     """
     target = Path(entry.request.target)
     of_result = ["compare", "download"] * target.is_file() + ["reveal"] * is_local if entry.state == "done" else []
-    of_failure = ["log"] if entry.is_damaged else ["resume", "log"]
+    of_failure = ["log"] if entry.is_damaged else ["resume", *["restart"] * entry.is_blocked, "log"]
     actions = {"done": [*of_result, "log"], "failed": of_failure, "paused": ["resume"]}.get(entry.state)
     has_failed = entry.state == "failed" and not entry.is_damaged
-    missing = f"{entry.request.output} is missing; connect its drive"
     return {
         "number": entry.number,
         "name": Path(entry.request.source).name if has_failed else target.name,
@@ -186,10 +185,10 @@ def entry_facts(
         "source": entry.request.source,
         "state": entry.state,
         "share": compute_share(entry),
-        "seconds": None if lacks_folder else estimate_rest(entry),
-        "key": entry.request.key if entry.state in OPEN and not lacks_folder else None,
+        "seconds": None if missing else estimate_rest(entry),
+        "key": entry.request.key if entry.state in OPEN and not missing else None,
         "report": f"report/{entry.number}/{REPORT}" if entry.request.restore_into and entry.state == "done" else None,
-        "detail": missing if lacks_folder else shortened(detail_of(entry), folders),
+        "detail": f"{missing} is missing; connect its drive" if missing else shortened(detail_of(entry), folders),
         "lines": [shortened(line, folders) for line in entry.lines],
         "actions": [*(actions or ["pause"]), "remove"] + ["next"] * (entry.state == "waiting" and not is_next),
     }

@@ -4,7 +4,6 @@ import os
 import string
 import sys
 from collections.abc import Collection
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import count
 from pathlib import Path
@@ -35,7 +34,7 @@ class Folders:
     output: folder that results are written to.
     uploads: folder of files that were dropped on the page.
     own: the user's home folder and removable drives, which are served without their hidden folders.
-    earlier: sources, results and output folders that the user has chosen in earlier runs.
+    earlier: sources, results, output folders and models that the user has chosen in earlier runs.
     """
 
     roots: tuple[Path, ...]
@@ -191,15 +190,15 @@ def create_folder(folder: Path) -> None:
         raise OutputError(f"{folder}: cannot be made or used as a folder ({error.strerror})") from error
 
 
-def make_folders(roots: tuple[Path, ...], output: Path | None, uploads: Path) -> Folders:
+def make_folders(roots: tuple[Path, ...], output: Path | None, uploads: Path, create: bool = True) -> Folders:
     """Return the folders of a page. Raises OutputError for a root that is not there.
 
-    output: made where it is missing; None is the first root.
+    output: None is the first root. create: make it if it is missing.
     """
     for folder in roots:
         if not folder.is_dir():
             raise OutputError(f"{folder}: no such folder; name folders that exist")
-    if output is not None:
+    if output is not None and create:
         create_folder(output)
     uploads.mkdir(parents=True, exist_ok=True)
     resolved = tuple(root.resolve() for root in roots)
@@ -209,11 +208,7 @@ def make_folders(roots: tuple[Path, ...], output: Path | None, uploads: Path) ->
 def make_personal_folders(output: Path | None, uploads: Path) -> Folders:
     """Return the folders of a web UI without named ones. Raises OutputError.
 
-    output: None is the user's folder of videos.
+    output: None is the user's folder of videos. It need not exist.
     """
-    folders = replace(make_folders((Path(),), output, uploads), own=list_own_folders())
-    if output is not None:
-        return folders
-    with suppress(OutputError):  # it may be on a drive that is gone; the web UI says so, and offers to change it
-        create_folder(platformdirs.user_videos_path())
-    return replace(folders, output=locate_personal_output())
+    folders = make_folders((Path(),), output or locate_personal_output(), uploads, create=False)
+    return replace(folders, own=list_own_folders())

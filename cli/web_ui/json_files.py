@@ -1,11 +1,10 @@
 """Read and write the small files in which the web UI keeps its state."""
 
 import json
+import os
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
-
-from image_core.storage.files import write_whole
 
 
 def read_json(file: Path) -> dict[str, Any]:
@@ -19,4 +18,10 @@ def read_json(file: Path) -> dict[str, Any]:
 
 def write_json(file: Path, values: dict[str, Any]) -> None:
     """Replace a file, whole or not at all, even if the power fails. Raises OSError."""
-    write_whole(file, json.dumps(values))
+    part = file.with_suffix(".part")
+    with part.open("w", encoding="utf-8") as stream:
+        stream.write(json.dumps(values))
+        stream.flush()
+        with suppress(OSError):  # some shares cannot
+            os.fsync(stream.fileno())
+    part.replace(file)

@@ -26,13 +26,16 @@ class Memory:
             "output": output if isinstance(output, str) else "",
         }
 
-    def store_settings(self, settings: dict[str, Any], output: str) -> None:
-        self._store({"settings": settings, "output": output})
+    def store_settings(self, settings: dict[str, Any], output: str, models: list[str]) -> None:
+        self._store({"settings": settings, "output": output, "models": models})
+
+    def recall_models(self) -> list[str]:
+        """Return the files of the models in the last settings."""
+        return self._recall_paths("models")
 
     def recall_outputs(self) -> list[str]:
         """Return the folders that hold earlier results, the latest first."""
-        stored = read_json(self.file).get("outputs")
-        return [one for one in stored if isinstance(one, str)] if isinstance(stored, list) else []
+        return self._recall_paths("outputs")
 
     def store_outputs(self, folders: Iterable[str]) -> None:
         """Add folders of results, so that these still count when their jobs are cleared from the queue."""
@@ -40,6 +43,10 @@ class Memory:
         new = [folder for folder in dict.fromkeys(folders) if folder and folder not in known]
         if new:
             self._store({"outputs": [*new, *known]})
+
+    def _recall_paths(self, name: str) -> list[str]:
+        stored = read_json(self.file).get(name)
+        return [one for one in stored if isinstance(one, str)] if isinstance(stored, list) else []
 
     def _store(self, values: dict[str, Any]) -> None:
         with self.lock, suppress(OSError):

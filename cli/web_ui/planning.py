@@ -75,13 +75,16 @@ class Planner:
             looked = self.look(file)
             facts = self.actions.describe(looked, looked.request.preset, looked.request.words())
             hint = {"text": "These images look like the frames of a video.", "action": "Open as photographs"}
-            return facts | describe_sequence(looked) | {"hints": [hint], "place": self.locate(looked.task.target)}
+            place = self.locate(looked.task.target, looked.request.output)
+            return facts | describe_sequence(looked) | {"hints": [hint], "place": place}
         looked, item = self._look_at(file)
         facts = self.actions.describe(looked, item.preset or "chosen", item.command)
         automatic = list_automatic(looked.request, item)
         _, checked = self.find_earlier().follow(looked.request)
         target = checked.target if checked.state == MADE_EARLIER and checked.target else looked.task.target
-        return facts | describe_item(item) | {"automatic": automatic, "place": self.locate(target)}
+        facts["place"] = self.locate(target, looked.request.output)
+        facts["followed"] = list(map(control_name, checked.followed))
+        return facts | describe_item(item) | {"automatic": automatic}
 
     def describe(self, file: OpenFile) -> dict[str, Any]:
         """Return the findings on a file, with its time and size and the free space. Raises OseDiffError."""
@@ -137,9 +140,10 @@ class Planner:
             raise OutputError(f"{target.parent}: is a link out of the folders of this web UI")
         return replace(request, target=str(target), is_image=is_image, is_named=target != item.target)
 
-    def locate(self, target: Path) -> str:
-        """Return where a result goes, as seen from the output folder."""
-        return shortened(str(target), self.folders)
+    def locate(self, target: Path, output: Path | None = None) -> str:
+        """Return where a result goes, as seen from an output folder if it is in there. None is the usual one."""
+        folder = output or self.folders.output
+        return str(target.relative_to(folder) if target.is_relative_to(folder) else target)
 
     def _estimate(self, request: Request, seconds: float, size: int) -> dict[str, Any]:
         self.estimates.add_plan(request, Cost(seconds, size))

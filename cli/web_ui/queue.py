@@ -36,7 +36,7 @@ from image_core.storage.locks import make_lock
 from osediff_video import MediaError, OseDiffError, OutputError, Progress, Runner, discard_unfinished
 
 RECHECK_S = 2.0
-"""So often the queue looks for an output folder that is missing."""
+"""So often the queue looks for a folder that is missing."""
 
 
 class StoppedError(Exception):
@@ -58,7 +58,7 @@ class Queue:
     """Run requests one after another in a thread of its own, as a context.
 
     folder: where requests are kept. work: what carries one out. Raises OutputError if another program uses the folder.
-    A request whose output folder is missing, as on a drive that was unplugged, waits for it.
+    A request whose source folder or output folder is missing, as on a drive that was unplugged, waits for it.
     """
 
     def __init__(self, folder: Path, work: Work) -> None:
@@ -129,8 +129,18 @@ class Queue:
             with suppress(MediaError):
                 entry.stamp = stamp_of(Path(entry.request.source)) if not entry.frames else entry.stamp
             entry.state, entry.lines, entry.summary = "waiting", (), ""
+            entry.is_blocked = False
             self._save(entry)
             self.changed.notify_all()
+
+    def restart(self, number: int) -> None:
+        """Discard the unfinished work that blocks a request, and let that go on. Raises OutputError."""
+        with self.changed:
+            entry = self.entries.get(number)
+            if entry is not None and entry.is_blocked:
+                discard_unfinished(Path(entry.request.target))
+                entry.frames = None
+                self.resume(number)
 
     def run_next(self, number: int) -> None:
         """Move a waiting request before all others that wait."""
@@ -179,21 +189,23 @@ class Queue:
         with self.changed:
             return sorted(self.entries.values(), key=lambda entry: entry.place)
 
-    def waits_for_folder(self, entry: Entry) -> bool:
-        """Return whether the queue has passed over a request because its output folder is missing."""
-        return entry.state == "waiting" and self.has_folder.get(entry.request.output) is False
+    def find_missing_folder(self, entry: Entry) -> Path | None:
+        """Return the folder for lack of which the queue has passed over a request."""
+        if entry.state != "waiting":
+            return None
+        return next((folder for folder in entry.request.folders if self.has_folder.get(folder) is False), None)
 
     def _find_waiting(self) -> Entry | None:
         return next((entry for entry in self.listed() if entry.state == "waiting"), None)
 
     def _look_for_folders(self) -> None:
-        """Note which output folders exist. A share that hangs must not hold the lock meanwhile."""
-        folders = {entry.request.output for entry in self.listed() if entry.state == "waiting"}
+        """Note which folders exist. A share that hangs must not hold the lock meanwhile."""
+        folders = {folder for entry in self.listed() if entry.state == "waiting" for folder in entry.request.folders}
         self.has_folder = {folder: is_present(folder) for folder in folders}
 
     def _find_ready(self) -> Entry | None:
         waiting = (entry for entry in self.listed() if entry.state == "waiting")
-        return next((entry for entry in waiting if self.has_folder.get(entry.request.output)), None)
+        return next((entry for entry in waiting if all(map(self.has_folder.get, entry.request.folders))), None)
 
     def _stop_if_running(self, number: int) -> None:
         if self.running == number:
@@ -235,6 +247,7 @@ class Queue:
             self._fail(entry, (f"{type(error).__name__}: {error}",))
         else:
             entry.summary, entry.span_s = outcome.summary, outcome.span_s
+            entry.is_blocked = outcome.is_blocked
             if outcome.target:
                 entry.request = replace(entry.request, target=str(outcome.target))
             if outcome.ok:
@@ -243,8 +256,8 @@ class Queue:
                 self._fail(entry, outcome.lines)
 
     def _fail(self, entry: Entry, lines: tuple[str, ...]) -> None:
-        """End a request as failed, unless its drive is gone or the program stops: then it goes on later."""
-        if self.closing or not is_present(entry.request.output):
+        """End a request as failed, unless a drive is gone or the program stops: then it goes on later."""
+        if self.closing or not all(map(is_present, entry.request.folders)):
             self._end(entry, "waiting", ())
         else:
             self.reports.update(entry.request, entry.summary or " ".join(lines[:1]))

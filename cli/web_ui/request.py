@@ -75,6 +75,11 @@ class Request:
         return Path(self.restore_into or self.target).parent
 
     @cached_property
+    def folders(self) -> tuple[Path, Path]:
+        """Return the folders without which the job cannot run: that of the source, and the output folder."""
+        return Path(self.source).parent, self.output
+
+    @cached_property
     def key(self) -> str:
         """Return a short text that identifies the source with its settings."""
         return hashlib.sha256(os.fsencode(self.source + self.settings_key)).hexdigest()[:16]

@@ -150,7 +150,7 @@ class Start:
     def unfinished(self) -> dict[str, Path]:
         """Return the output folder of each job that can still finish, by its key."""
         queue = self.planner.actions.queue
-        entries = [entry for entry in queue.listed() if entry.state in OPEN and not queue.waits_for_folder(entry)]
+        entries = [entry for entry in queue.listed() if entry.state in OPEN and not queue.find_missing_folder(entry)]
         return {entry.request.key: entry.request.output for entry in entries}
 
     @cached_property

@@ -2,8 +2,8 @@
 
 import logging
 import os
+import shutil
 import socket
-import tempfile
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
@@ -14,8 +14,9 @@ import platformdirs
 from filelock import Timeout
 
 from cli.web_ui.actions import Actions
+from cli.web_ui.entries import OPEN, read_entries
 from cli.web_ui.estimates import Estimates
-from cli.web_ui.folders import LOOPBACK, Folders, create_folder, make_folders, make_personal_folders
+from cli.web_ui.folders import LOOPBACK, Folders, create_folder, is_present, make_folders, make_personal_folders
 from cli.web_ui.queue import Queue, is_locked
 from cli.web_ui.takeover import queue_folder, take_over
 from cli.web_ui.uploads import remove_unneeded
@@ -60,7 +61,8 @@ def serve(
     if not folders and host in LOOPBACK:
         places = make_personal_folders(output, uploads)
     else:
-        places = make_folders(folders or (Path(),), output, uploads)
+        places = make_folders(folders or (Path(),), output, uploads, create=False)
+    create_output(places, output)
     note = queue_folder(places) / "address"
 
     import uvicorn
@@ -80,6 +82,20 @@ def serve(
         with suppress(KeyboardInterrupt):  # which the server raises again when it has ended in order
             ready(address)
             uvicorn.Server(settings).run(sockets=[server])
+
+
+def create_output(folders: Folders, named: Path | None) -> None:
+    """Create a missing output folder, unless jobs need it: then its drive is gone. Raises OutputError."""
+    if is_present(folders.output):
+        return
+    unfinished = (entry.request for entry in read_entries(queue_folder(folders)) if entry.state in OPEN)
+    if any(request.output == folders.output for request in unfinished):
+        return
+    if named:
+        create_folder(named)
+        return
+    with suppress(OutputError):  # it may be a link to a drive that is gone; the web UI says so, and offers to change it
+        create_folder(platformdirs.user_videos_path())
 
 
 @contextmanager
@@ -151,16 +167,28 @@ def working(folders: Folders, work: Work) -> Iterator[tuple[Actions, Views]]:
     estimates.corrected = lambda: queue.revise(estimates.estimate_seconds)
     if folders.is_personal:
         folders = add_earlier_places(folders, queue)
-    with tempfile.TemporaryDirectory(prefix="osediff-page-", ignore_cleanup_errors=True) as views, queue:
+    with queue, keeping_views(place.name) as views:
         remove_unneeded(folders.uploads, place.parent)
-        yield Actions(folders, queue, estimates=estimates), Views(folders, queue, Path(views), estimates=estimates)
+        yield Actions(folders, queue, estimates=estimates), Views(folders, queue, views, estimates=estimates)
+
+
+@contextmanager
+def keeping_views(queue_name: str) -> Iterator[Path]:
+    """Yield an empty folder for previews. Its name is fixed, so that the next start removes what a kill has left."""
+    folder = cache_folder() / "views" / queue_name
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir(0o700, parents=True, exist_ok=True)
+    try:
+        yield folder
+    finally:
+        shutil.rmtree(folder, ignore_errors=True)
 
 
 def add_earlier_places(folders: Folders, queue: Queue) -> Folders:
-    """Return the folders with the sources and outputs of a queue, which starts in other folders have served."""
+    """Return the folders with the files of a queue and its settings, which starts in other folders have served."""
     requests = [entry.request for entry in reversed(queue.listed()) if not entry.is_damaged]
     memory = queue.memory
     memory.store_outputs(request.restore_into for request in requests)
-    paths = [*memory.recall_outputs(), memory.recall_settings()["output"]]
+    paths = [*memory.recall_outputs(), memory.recall_settings()["output"], *memory.recall_models()]
     paths += [path for request in requests for path in (request.source, request.target)]
     return replace(folders, earlier=frozenset(Path(path) for path in paths if path))

@@ -13,6 +13,7 @@ from osediff_video import (
     MADE_NOW,
     Listener,
     ModelCache,
+    OtherJobError,
     Progress,
     RestoreItem,
     Restorer,
@@ -27,6 +28,8 @@ from osediff_video.model_labels import label_model
 MODELS = ModelCache()
 """Of the queue, which releases it when nothing waits."""
 
+BLOCKED = 'has unfinished work that does not fit this job. Choose its settings again to finish it, or "Start over".'
+
 
 @dataclass(frozen=True)
 class Outcome:
@@ -36,6 +39,7 @@ class Outcome:
     span_s: time of its first frame in the source, and its length.
     target: where the result is, if an earlier one was renamed.
     seconds: what the result took, if this run made all of it; else 0.
+    is_blocked: other unfinished work of the result is in the way.
     """
 
     ok: bool
@@ -44,6 +48,7 @@ class Outcome:
     span_s: tuple[float, ...] = ()
     target: Path | None = None
     seconds: float = 0.0
+    is_blocked: bool = False
 
 
 Work = Callable[[Request, Callable[[Progress], None]], Outcome]
@@ -124,6 +129,8 @@ def carry_out_restore(request: Request, log: Log) -> Outcome:
         task = restorer.build_task(replace(item, seconds=request.seconds))
         ended = Runner(MODELS, log, records=restorer.records).run(task)
         outcome = describe_outcome(ended, log.lines)
+        if outcome.is_blocked:
+            return outcome
         item = restorer.finish(ended)
     else:
         item = restorer.run(item)
@@ -137,6 +144,8 @@ def carry_out_restore(request: Request, log: Log) -> Outcome:
 def describe_outcome(ended: osediff_video.Outcome, told: list[str]) -> Outcome:
     """Return what became of a task in words. told: its messages."""
     lines = outcome_of(ended.result, told).lines if ended.result else tuple(told)
+    if isinstance(ended.error, OtherJobError):
+        return Outcome(False, (ended.reason,), BLOCKED, is_blocked=True)
     if ended.state not in (MADE_NOW, MADE_EARLIER):
         reason = ended.reason.removeprefix(f"{ended.task.source}: ") if ended.result else ended.reason
         reason += "; enter another file name" * ended.is_blocked

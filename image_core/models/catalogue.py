@@ -75,6 +75,11 @@ def resolve_tier(name: str) -> str:
     return name if Path(name).is_file() or Path(name, "bundle.json").is_file() else TIERS[tier]
 
 
+def name_tier(name: str) -> str:
+    """Return "fast" for the model that it stands for, and any other name as it is."""
+    return "fast" if name == TIERS["fast"] == resolve_tier("fast") else name
+
+
 def find_model(name: str, report: Callable[[str], None] = lambda _: None, device: str = "auto") -> Bundle:
     """Return the bundle of a known name, of "auto", or of a path.
 

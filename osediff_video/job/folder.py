@@ -14,7 +14,7 @@ from typing import Self
 
 from image_core.activity import doing
 from image_core.arguments import check_arguments
-from image_core.errors import MediaError, OseDiffError, OutputError
+from image_core.errors import MediaError, OseDiffError, OtherJobError, OutputError
 from osediff_video.compat.first_release import carry_over
 from osediff_video.job.first_pass import FirstPass, read_first_pass, remove_first_pass
 from osediff_video.job.identity import Identity, identify, identify_beside, is_unchanged
@@ -154,7 +154,7 @@ class Job:
         if not self.restart and path.exists():
             record = read_record(path, self.sources)
             if record is None:
-                raise OutputError(f"{path}: is damaged; use --restart to start over")
+                raise OtherJobError(f"{path}: is damaged; use --restart to start over")
             wanted, stored = self._wanted or record.manifest, record.manifest
             if self.indices is None:
                 record = replace(record, manifest=stored.with_bitrate_of(wanted))
@@ -202,7 +202,7 @@ class Job:
             remedy = f"It was started by osediff-video {record.program}: finish it with that version"
         elif self.indices is not None and not record.manifest.changes(wanted, mixed=True):
             remedy = "Add --allow-mixed to accept other rounding, or leave out --segments"
-        raise OutputError(
+        raise OtherJobError(
             f"{self.folder}: holds unfinished work with other settings: {'; '.join(changes)}. {remedy}, or use "
             "--restart to start over"
         )

@@ -76,7 +76,9 @@ def test_the_wipe_zooms_and_pans_both_pictures_alike(page, films):
     button(page, "Preview").click()
     page.locator("#wipe").wait_for(timeout=LONG_MS)
     until(page, "document.querySelector('.before img').naturalWidth === 640")
-    assert box(page, ".after img")["width"] == 640 and button(page, "100%").get_attribute("aria-pressed") == "true"
+    assert box(page, ".after img")["width"] > 640 and button(page, "Fit").get_attribute("aria-pressed") == "true"
+    button(page, "100%").click()
+    assert box(page, ".after img")["width"] == 640
     button(page, "200%").click()
     first, view = box(page, ".after img"), box(page, "#view")
     drag(page, view["x"] + 200, view["y"] + 200, view["x"] + 150, view["y"] + 200)
@@ -130,7 +132,8 @@ def test_a_job_is_paused_survives_a_reload_and_its_result_plays_beside_the_sourc
     button(page, "Compare clip_x2.mp4").click()
     playing(page)
     assert page.evaluate(f"{VIDEOS}.map((video) => video.videoWidth)") == [128, 64]
-    assert box(page, ".after video")["width"] == box(page, ".before video")["width"] == 128  # at 100%
+    button(page, "100%").click()
+    assert box(page, ".after video")["width"] == box(page, ".before video")["width"] == 128
     with page.expect_download() as download:
         row.get_by_role("link").click()
     assert download.value.suggested_filename == "clip_x2.mp4"

@@ -2,9 +2,10 @@
 
 import numpy as np
 import pytest
+from PIL import Image
 
 from tests.support.browser import LONG_MS, box, button, open_source, shown_in, start, until
-from tests.support.media_files import write_video
+from tests.support.media_files import sample_image, write_video
 
 pytestmark = pytest.mark.browser
 
@@ -58,6 +59,18 @@ def test_with_a_queue_the_picture_takes_30_percent_of_the_window(page, films, si
     until(page, "document.querySelector('.after img').naturalWidth")
     picture = box(page, ".after img")
     assert picture["width"] * picture["height"] >= 0.3 * 1366 * 768
+
+
+@pytest.mark.parametrize(("name", "scale", "zoom"), [("clip.mp4", "x2", "Fit"), ("large.png", "x4", "100%")])
+def test_a_preview_opens_at_100_percent_unless_that_shrinks_it(page, films, name, scale, zoom):
+    Image.fromarray(sample_image(0, 200, 300)).save(films / "large.png")
+    open_source(page, name, scale)
+    button(page, "Preview").click()
+    button(page, "Save frame").wait_for(timeout=LONG_MS)
+    until(
+        page, "document.querySelector('.after video').videoWidth || document.querySelector('.after img').width > 1000"
+    )
+    assert page.locator("#zooms [aria-pressed=true]").inner_text() == zoom
 
 
 def test_full_screen_keeps_the_toolbar_and_preview_stands_below_the_picture_on_a_phone(page):

@@ -136,7 +136,7 @@ def test_a_hint_leaves_its_file_attached_and_a_bad_file_keeps_its_name(chromium,
         page.locator("#files .file", has_text="a tape").click()
         reload(page)
         command_has(page, "--aspect 16:9")
-        assert "--model lite-x2-small" in page.locator("#command").input_value()
+        assert "--model fast" in page.locator("#command").input_value()
         assert not page.locator("#own-settings").is_checked()
         button(page, "Close a tape.mkv").click()
         for _ in range(2):
@@ -154,3 +154,19 @@ def test_a_hint_leaves_its_file_attached_and_a_bad_file_keeps_its_name(chromium,
         shown_in(page.locator("#queue-count"), "2 done", LONG_MS)
         page.goto(f"{address}/{page.locator('#report').get_attribute('href')}")
         shown_in(page.locator("li.failed"), "Family/cut <b>.mov: not a video")
+
+
+@pytest.mark.parametrize("has_own_settings", [False, True])
+def test_a_hint_can_be_undone_after_its_result_is_made(chromium, home, has_own_settings):
+    write_video(home / "tape.mkv", [0, 512], size=(480, 720), codec="ffv1")
+    with running_gui(home, home) as address, looking(chromium, address) as page:
+        control(page, "Model").select_option(label="Resize only")
+        open_path(page, "tape.mkv", 1)
+        page.locator("#own-settings").set_checked(has_own_settings)
+        button(page, "Use 16:9").click()
+        command_has(page, "--aspect 16:9")
+        with page.expect_response(lambda answer: answer.url.endswith("/plan") and answer.json()["followed"]):
+            start(page)
+        shown_in(page.locator("#total"), "1 file finished earlier")
+        control(page, "Aspect ratio").select_option("none")
+        shown_in(page.locator("#total"), "1 file restored earlier with other settings")

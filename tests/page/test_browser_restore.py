@@ -68,7 +68,7 @@ def test_the_settings_the_summary_and_the_preview_show_the_one_plan(page, films)
     control(page, "Keep file date").uncheck()  # a choice of the plan, back to the option's default
     until(page, "!document.querySelector('#command').value.includes('--keep-date')")
     control(page, "Preset").select_option("dvd")
-    command_has(page, "--preset-file dvd --model lite-x2-small")
+    command_has(page, "--preset-file dvd --model fast")
     button(page, "Reset").click()
     command_has(page, "--preset-file vhs")
     assert control(page, "Keep file date").is_checked()

@@ -1,7 +1,6 @@
 """The page without a browser: its words are the command's, its folders are walls, its sentences are plain."""
 
 import asyncio
-import errno
 import itertools
 import os
 import shlex
@@ -206,15 +205,13 @@ def test_of_a_broken_upload_nothing_is_left(tmp_path, monkeypatch):
     assert asyncio.run(receive(tmp_path, "a.mp4", chunks(b"ab", b"cd"))).read_bytes() == b"abcd"
 
 
-def test_the_queue_survives_a_full_disk(tmp_path, monkeypatch):
-    def write_half(path, text, **_):
-        path.write_bytes(text[: len(text) // 2].encode())
-        raise OSError(errno.ENOSPC, "No space left on device")
-
+@pytest.mark.skipif(not Path("/dev/full").exists(), reason="needs /dev/full")
+def test_the_queue_survives_a_full_disk(tmp_path):
     (tmp_path / "in.mp4").touch()
     queue = Queue(tmp_path / "queue", lambda *_: Outcome(True, ()))
     queue.add(Request(str(tmp_path / "in.mp4"), str(tmp_path / "a.mp4")))
-    monkeypatch.setattr(Path, "write_text", write_half)
+    for number in (1, 2):
+        (queue.folder / f"{number:06d}.part").symlink_to("/dev/full")
     with pytest.raises(OutputError, match=r"queue.*No space left"):
         queue.add(Request(str(tmp_path / "in.mp4"), str(tmp_path / "b.mp4")))
     with queue:
@@ -286,7 +283,7 @@ def test_a_scale_is_read_as_people_write_it(size):
 
 
 def test_the_icon_shows_the_page_that_runs(folders, tmp_path, monkeypatch):
-    monkeypatch.setattr("cli.web_ui.serve.make_folders", lambda *_: folders)
+    monkeypatch.setattr("cli.web_ui.serve.make_folders", lambda *_, **__: folders)
     opened = []
     monkeypatch.setattr("click.launch", opened.append)
     queue_folder(folders).mkdir(parents=True)

@@ -38,6 +38,15 @@ def test_the_preview_has_the_settings_of_the_queued_job(tmp_path, controls):
     assert queued.video.aspect == "auto"
 
 
+@pytest.mark.integration
+def test_the_plan_names_the_result_as_seen_from_the_chosen_output_folder(tmp_path):
+    write_video(tmp_path / "clip.mp4", [0, 512])
+    (tmp_path / "usb").mkdir()
+    planner = Planner(Actions(make_folders((tmp_path,), None, tmp_path / "uploads"), Queue(tmp_path / "queue", print)))
+    file = {"source": "clip.mp4", "controls": {"folder": "usb"}, "automatic": True}
+    assert Path(planner.inspect(file)["place"]) == Path("Restored/clip.mp4")
+
+
 def test_own_folders_are_served_without_hidden_ones_and_links_out_of_them(tmp_path):
     home = tmp_path / "home"
     for name in ("Videos", ".ssh", "AppData", "../checkout", "../other"):

@@ -8,10 +8,12 @@ from functools import partial
 
 import pytest
 
-from cli.web_ui.queue import Queue
+from cli.web_ui.actions import Actions
+from cli.web_ui.folders import make_folders
+from cli.web_ui.queue import Queue, StoppedError
 from cli.web_ui.request import Request
 from cli.web_ui.work import Outcome, carry_out
-from osediff_video import MediaError, OutputError, Progress
+from osediff_video import MediaError, OutputError, Progress, unfinished_frames
 from osediff_video.job.folder import job_folder
 from tests.support.media_files import read_times, write_video
 from tests.support.plain_resize import PlainResize
@@ -153,6 +155,31 @@ def test_a_request_that_replaces_a_failed_one_takes_over_its_unfinished_work(tmp
     restarted.remove(number)
     restarted.lock.release()
     assert not restarted.listed() and not job_folder(tmp_path / "out.mkv").exists()
+
+
+@pytest.mark.parametrize("is_restore", [False, True])
+def test_unfinished_work_with_other_settings_is_discarded_only_on_request(tmp_path, request_of, is_restore):
+    def stop_late(now):
+        if now.kept:
+            raise StoppedError
+
+    folder = tmp_path / "Restored"
+    folder.mkdir()
+    request = replace(request_of, target=str(folder / "out.mkv"), model="none", chosen=["crf", "scale"])
+    request = replace(request, restore_into=str(folder) if is_restore else "")
+    with pytest.raises(StoppedError):
+        carry_out(request, stop_late)
+    with Queue(tmp_path / "queue", carry_out) as queue:
+        queue.add(replace(request, crf=31))
+        until(lambda: state(queue) == "failed")
+    with Queue(tmp_path / "queue", carry_out) as queue:
+        actions = Actions(make_folders((tmp_path,), None, tmp_path / "uploads"), queue)
+        (row,) = actions.listed()
+        assert "restart" in row["actions"] and "Start over" in row["detail"] and "crf was 30" in row["lines"][0]
+        assert unfinished_frames(request.target) == 100
+        actions.act(1, "restart")
+        until(lambda: state(queue) == "done")
+    assert len(read_times(folder / "out.mkv")) == 130
 
 
 def test_a_cancelled_request_that_never_began_discards_no_work_of_others(tmp_path, request_of):

@@ -14,7 +14,7 @@ from cli.web_ui.folders import make_folders, make_personal_folders
 from cli.web_ui.memory import Memory
 from cli.web_ui.queue import Queue
 from cli.web_ui.request import Request
-from cli.web_ui.serve import add_earlier_places
+from cli.web_ui.serve import add_earlier_places, create_output, keeping_views
 from cli.web_ui.takeover import hash_folders, locate_queues, queue_folder, take_over
 from cli.web_ui.work import Outcome
 from osediff_video import MediaError, OutputError
@@ -59,6 +59,7 @@ def start(folders):
 
 
 def test_queue_and_results_do_not_depend_on_the_current_folder(home, monkeypatch):
+    (home / "Videos").mkdir()
     places = set()
     for folder in (home, home / "a", home / "b", home.parent / "data"):
         monkeypatch.chdir(folder)
@@ -132,6 +133,17 @@ def test_a_chosen_output_folder_is_served_again_and_no_other_can_be_remembered(h
         assert add_earlier_places(make_personal(home), queue).serves(data) == is_served
 
 
+def test_a_chosen_model_is_served_again_and_no_other_can_be_remembered(home, monkeypatch):
+    data = home.parent / "data"
+    queue = Queue(home / "queue", print)
+    for current, is_served in ((home, False), (data, True)):
+        monkeypatch.chdir(current)
+        Actions(make_personal(home), queue).remember({"model": str(data / "mine.onnx")}, "")
+        monkeypatch.chdir(home)
+        folders = add_earlier_places(make_personal(home), queue)
+        assert (folders.serves(data / "mine.onnx"), folders.serves(data)) == (is_served, False)
+
+
 def test_sources_outside_the_home_folder_keep_their_whole_path(home, monkeypatch):
     monkeypatch.chdir(home.parent / "data")
     assert make_personal(home).find_root(home.parent / "data/p.jpg") == Path(home.anchor)
@@ -169,29 +181,57 @@ def wait_for(queue, states):
         time.sleep(0.01)
 
 
-def test_a_job_waits_for_its_drive_while_the_others_run(home, monkeypatch):
+@pytest.mark.parametrize("holds_source", [False, True])
+def test_a_job_waits_for_its_drive_while_the_others_run(home, monkeypatch, holds_source):
     monkeypatch.setattr("cli.web_ui.queue.RECHECK_S", 0.01)
     drive = home / "drive"
     drive.mkdir()
     (home / "in.mp4").touch()
+    (drive / "in.mp4").touch()
     calls = []
 
     def unplug_once(request, _):
         calls.append(request)
         if len(calls) == 1:
-            drive.rmdir()
+            drive.rename(home / "unplugged")
             raise OutputError("Input/output error")
         return Outcome(True, ())
 
-    request = Request(str(home / "in.mp4"), str(drive / "Restored/in.mp4"), restore_into=str(drive / "Restored"))
+    source = (drive if holds_source else home) / "in.mp4"
+    restored = (home if holds_source else drive) / "Restored"
+    request = Request(str(source), str(restored / "in.mp4"), restore_into=str(restored))
     with Queue(home / "queue", unplug_once) as queue:
         queue.add(request)
-        queue.add(Request(request.source, str(home / "other.mp4")))
+        queue.add(Request(str(home / "in.mp4"), str(home / "other.mp4")))
         wait_for(queue, ["waiting", "done"])
         assert Actions(make_personal(home), queue).listed()[0]["detail"] == f"{drive} is missing; connect its drive"
         assert not drive.exists()
-        drive.mkdir()
+        (home / "unplugged").rename(drive)
         wait_for(queue, ["done", "done"])
+
+
+@pytest.mark.parametrize("name", [None, "nas/out"])
+def test_a_start_creates_the_output_folder_unless_a_job_waits_for_it(home, name):
+    named = name and home / name
+    folders = make_personal(home, named)
+    create_output(folders, named)
+    folders.output.rmdir()
+    (home / "in.mp4").touch()
+    queue = Queue(queue_folder(folders), print)
+    queue.add(Request(str(home / "in.mp4"), str(folders.output / "out.mp4")))
+    create_output(folders, named)
+    assert not folders.output.exists()
+    queue.remove(1)
+    create_output(folders, named)
+    assert folders.output.is_dir()
+
+
+def test_a_start_removes_the_previews_that_a_kill_has_left():
+    killed = keeping_views("queue")
+    (killed.__enter__() / "after.mp4").touch()
+    with keeping_views("queue") as folder:
+        assert not list(folder.iterdir())
+    assert not folder.exists()
 
 
 def test_a_failure_has_the_name_of_its_source_and_one_row(home):

@@ -86,6 +86,7 @@ async function act(job, button, log) {
   const action = button.value;
   if (action === 'log') { button.ariaExpanded = log.hidden; log.hidden = !log.hidden; return; }
   if (action === 'remove' && OPEN.includes(job.state) && !confirm(`Cancel ${job.name} and discard its finished frames?`)) return;
+  if (action === 'restart' && !confirm(`Discard the unfinished work on ${job.name} and start over?`)) return;
   say('queue-error');
   try {
     if (action === 'compare') await compare(job.number);

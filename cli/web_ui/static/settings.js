@@ -8,6 +8,7 @@ export const controls = {};
 let presets = {};
 let own = {};  // the user's values; `fixed` names those that override the plan even at their default
 let automatic = {};  // what the plan of the current file has set, which the form shows in their place
+let followed = [];  // the hints that the file's result has followed, which only a fixed value undoes
 
 /** Build the form from what the server offers, and restore saved values. changed: called after every change. */
 export function start(setup, saved, changed) {
@@ -43,7 +44,7 @@ export function listPresets(list) {
 
 /** Make the value of a control the user's own. */
 function take({ name, read: readValue }) {
-  const fixed = name in automatic ? [...new Set([...own.fixed, name])] : own.fixed;
+  const fixed = name in automatic || followed.includes(name) ? [...new Set([...own.fixed, name])] : own.fixed;
   own = { ...own, [name]: readValue(), fixed };
   delete automatic[name];
 }
@@ -82,6 +83,8 @@ function unfold(name, open) {
   [folded.hidden, more.ariaExpanded] = [!open, open];
 }
 
+export const isFollowed = (name) => followed.includes(name);
+
 /** Return the user's values, without the file name, which belongs to one file. */
 export function read() { return own; }
 
@@ -103,6 +106,7 @@ function showAutomatic(plan) {
     if (chosen[name] !== automatic[name]) controls[name]?.write(chosen[name] ?? own[name]);
   }
   automatic = { ...chosen };
+  followed = plan?.followed ?? [];
   const { preset, size } = plan?.controls ?? {};
   nameAutomatic('preset', 'none', 'Auto', own.preset === 'none' && preset !== 'none' && presets[preset]?.label);
   nameAutomatic('size', 'auto', 'Auto', own.size === 'auto' && size);

@@ -7,6 +7,7 @@ const { lead } = playback;
 const follow = before.querySelector('video'), image = after.querySelector('img');
 const PAN_PX = 60, GRID_PANES = 4;
 let shown = null, zoom = 0, split = 50, centre = [0.5, 0.5];
+let choosesZoom = false;  // once the size is known: 100% or Fit, whichever is larger
 
 /**
  * Show a pair {before, after}, a single picture or video {after, label}, or nothing.
@@ -19,6 +20,7 @@ let shown = null, zoom = 0, split = 50, centre = [0.5, 0.5];
 export function show(media) {
   const wasComparing = Boolean(shown?.before) && !shown.keepsZoom;
   shown = media;
+  choosesZoom = false;
   playback.reset(media);
   view.hidden = $('toolbar').hidden = !media;
   $('empty').hidden = Boolean(media);
@@ -45,7 +47,9 @@ export function show(media) {
   for (const [number, name] of ['--x', '--y', '--w', '--h'].entries()) view.style.setProperty(name, (media.window ?? [0, 0, 1, 1])[number]);
   // Fitted to the window, a result looks much like its source; the source alone is for choosing a scene and a crop.
   if (media.compared) setZoom(0);  // a quarter of the view at 100% shows too little to judge
-  else setZoom(media.keepsZoom ? zoom : media.before ? zoom || 1 : wasComparing ? 0 : zoom);
+  else if (wasComparing && !media.before && !media.keepsZoom) setZoom(0);
+  choosesZoom = Boolean(media.before) && !(media.compared || media.keepsZoom || zoom);
+  place();
 }
 
 /** A browser shows the previous picture until the next has loaded, which would be under the wrong caption. */
@@ -79,7 +83,12 @@ const natural = () => (shown.video ? [lead.videoWidth, lead.videoHeight] : [imag
 function place() {
   const size = shown && (shown.size ?? natural()), room = [after.clientWidth, after.clientHeight];
   if (!size?.[0]) return;
-  const scale = zoom ? zoom / devicePixelRatio : Math.min(room[0] / size[0], room[1] / size[1]);
+  const fitted = Math.min(room[0] / size[0], room[1] / size[1]);
+  if (choosesZoom && (shown.video || !image.matches('.loading'))) {
+    setZoom(fitted * devicePixelRatio < 1 ? 1 : 0);
+    return;
+  }
+  const scale = zoom ? zoom / devicePixelRatio : fitted;
   view.classList.toggle('pannable', size.some((side, axis) => side * scale > room[axis] + 1));
   for (const [axis, length, edge] of [[0, '--width', '--left'], [1, '--height', '--top']]) {
     const extent = size[axis] * scale, margin = Math.min(0.5, room[axis] / extent / 2);
@@ -108,6 +117,7 @@ function press(group, value) {
 
 export function setZoom(value) {
   zoom = value;
+  choosesZoom = false;
   press('zooms', zoom);
   view.classList.toggle('magnified', zoom > 1);
   place();

@@ -47,7 +47,8 @@ export function getSettings(file) {
 export function describeOwn(file) {
   if (file.settings) return 'Own settings';
   const names = Object.keys(file.hinted ?? {});
-  return names.includes('preset') ? 'Own preset' : names.map((name) => settings.controls[name].label).join(', ');
+  const describe = (name) => settings.controls[name].label + (file.hinted[name] ? '' : ' off');
+  return names.includes('preset') ? 'Own preset' : names.map(describe).join(', ');
 }
 
 /** Store the values of the form. isHint: what has changed concerns this file alone. */
@@ -57,8 +58,10 @@ export function storeSettings(file, isHint = false) {
     file.settings = values;
     return;
   }
-  const isOwn = (name) => name !== 'fixed' && (isHint || name in (file?.hinted ?? {}));
-  const hinted = pick(values, (name) => isOwn(name) && differ(values[name], shared[name]));
+  const wasHinted = (name) => name in (file?.hinted ?? {});
+  const isOwn = (name) => name !== 'fixed' && (isHint || wasHinted(name));
+  const isUndone = (name) => wasHinted(name) && settings.isFollowed(name);
+  const hinted = pick(values, (name) => isOwn(name) && (differ(values[name], shared[name]) || isUndone(name)));
   const fixed = values.fixed.filter((name) => !isOwn(name) || shared.fixed.includes(name));
   shared = { ...values, ...pick(shared, isOwn), fixed };
   if (file) file.hinted = Object.keys(hinted).length ? hinted : undefined;

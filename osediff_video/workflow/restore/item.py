@@ -31,6 +31,7 @@ class RestoreItem:
     redo: the words of the `restore` command for this file alone, with `--overwrite`; add a suggestion to it. Its
         output is the result itself if that has another name.
     is_named: the user has chosen the target, so a result under another name does not count.
+    followed: names of the settings that an earlier result has from its suggestions. Leaving them out keeps it finished.
     """
 
     source: Path
@@ -53,6 +54,7 @@ class RestoreItem:
     needs_overwrite: bool = False
     redo: tuple[str, ...] = ()
     is_named: bool = False
+    followed: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)

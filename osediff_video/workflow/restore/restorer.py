@@ -300,9 +300,12 @@ class Restorer:
 
     def _apply(self, item: RestoreItem, outcome: Outcome) -> RestoreItem:
         """Return the item as finished, skipped or failed."""
+        has_result = outcome.state == MADE_EARLIER or outcome.is_blocked
         with suppress(OSError):  # `run` reports it
-            if outcome.state == MADE_EARLIER and (record := self.records.match(outcome.task)[0]):
-                return replace(item, state=MADE_EARLIER, summary=record.summary, duration_s=record.duration_s)
+            if has_result and (record := self.records.match(outcome.task)[0]):
+                item = replace(item, followed=tuple(name for name, _ in record.followed))
+                if outcome.state == MADE_EARLIER:
+                    return replace(item, state=MADE_EARLIER, summary=record.summary, duration_s=record.duration_s)
         reason = outcome.reason.removeprefix(f"{item.source}: ")
         return replace(item, state=outcome.state, summary=reason, needs_overwrite=outcome.is_blocked)
 

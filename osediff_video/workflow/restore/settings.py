@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from functools import cache, cached_property, lru_cache
 from typing import Any, TypeVar
 
+from image_core.models.catalogue import name_tier
 from image_core.options import UpscaleOptions
 from osediff_video.encoding import Encoding
 from osediff_video.options import VideoOptions, option_specs
@@ -91,14 +92,14 @@ class Settings:
     def list_given(self) -> list[str]:
         """Return the options with which a user asks for these settings."""
         words = ["--preset-file", self.preset.name] if self.preset.name else []
-        words += ["--model", self.model] if self.model else []
+        words += ["--model", name_tier(self.model)] if self.model else []
         return words + [word for name, value in self.values.items() for word in list_words(name, value)]
 
     def list_arguments(self, is_photo: bool) -> list[str]:
         """Return the options of the command that has these settings."""
         words = ["--preset-file", self.preset.name] if self.preset.name else []
         if self.model_name != self.preset.model:
-            words += ["--model", self.model_name]
+            words += ["--model", name_tier(self.model_name)]
         for name, value in self.values.items():
             spec = SPECS[name]
             if is_photo and not spec.images and name != "strict":
