@@ -10,7 +10,7 @@ from pathlib import Path
 
 import platformdirs
 
-from osediff_video import MediaError, OutputError, chosen_model, model_names
+from osediff_video import MediaError, OseDiffError, OutputError, chosen_model, model_names
 
 MODEL_FILES = (".safetensors", ".pth", ".onnx")
 """Endings of models that others trained."""
@@ -117,6 +117,14 @@ class Folders:
         if words.strip() and not os.access(place, os.W_OK):
             raise OutputError(f"{place}: is read-only; choose another output folder")
         return replace(self, output=place)
+
+    def can_write_to(self, words: str) -> bool:
+        """Return whether `choose_output` accepts a folder now."""
+        try:
+            self.choose_output(words)
+        except OseDiffError:
+            return False
+        return True
 
     def model_files(self) -> list[tuple[str, str]]:
         """Return name and path of the files of weights that lie in the roots themselves."""

@@ -102,6 +102,7 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         post("presets", save_preset),
         post("folder", lambda body: describe_folder(actions.folders, body["path"])),
         post("output", lambda body: {"path": str(actions.folders.choose_output(body["path"], create=True).output)}),
+        post("output/check", lambda body: {"is_ready": actions.folders.can_write_to(body["path"])}),
         post("sample", lambda _: {"source": str(actions.sample())}),
         post("open", lambda body: open_path(actions.folders, body["source"], bool(body.get("as_photos")))),
         post("inspect", lambda body: actions.inspect(body["source"], controls_from(body["controls"]))),

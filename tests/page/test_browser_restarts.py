@@ -170,3 +170,16 @@ def test_a_hint_can_be_undone_after_its_result_is_made(chromium, home, has_own_s
         shown_in(page.locator("#total"), "1 file finished earlier")
         control(page, "Aspect ratio").select_option("none")
         shown_in(page.locator("#total"), "1 file restored earlier with other settings")
+
+
+def test_open_files_are_planned_again_when_the_output_drive_is_back(chromium, home):
+    Image.fromarray(sample_image(0)).save(home / "print.jpg")
+    drive = home / "elsewhere"
+    with running_gui(home, home, "-o", drive) as address, looking(chromium, address) as page:
+        drive.rmdir()
+        with page.expect_response("**/api/output/check"):
+            open_path(page, "print.jpg", 1)
+        shown_in(page.locator("#plan-text"), "connect its drive")
+        drive.mkdir()
+        shown_in(page.locator("#total"), "Makes 1 photograph")
+        assert page.locator("#restore").is_enabled()

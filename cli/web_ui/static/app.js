@@ -22,6 +22,7 @@ let file = workspace.savedFile, plan = null, result = null, busy = false, inspec
 let drawing = false, general = null;  // the crop is being drawn; what the server says of the settings while no file is open
 let planning = false, playback = null;  // the plan is of earlier settings; the source as a video, while it is played
 let isHint = false;  // the form is being changed by a hint
+let lacksOutput = false;
 
 const controlsOf = (one) => ({
   ...getSettings(one), folder: workspace.getOutput(), name: one.name ?? '', only_stretch: Boolean(one.trim), start: one.start, end: one.end,
@@ -234,6 +235,14 @@ async function compare(number) {
   showResult({ ...job, speed: 1 / job.slowdown, failed: job.video ? excerpt : unplayable });
 }
 
+/** Plan again when a missing output folder is back. */
+async function watchOutput() {
+  if (!plan?.refused || planning) return;
+  const { is_ready: isReady } = await api('output/check', { path: workspace.getOutput() });
+  if (isReady && lacksOutput) inspect(false);
+  lacksOutput = !isReady;
+}
+
 async function poll() {
   try {
     const status = await api('status?client=' + client), done = status.jobs.filter((job) => job.state === 'done');
@@ -254,6 +263,7 @@ async function poll() {
     if (!$('offline').hidden) live.forgetFrame();
     finished = new Set(done.map((job) => job.number));
     $('offline').hidden = true;
+    await watchOutput();
   } catch (error) { $('offline').hidden = !(error instanceof Offline); }
   setTimeout(poll, busy ? BUSY_POLL_MS : POLL_MS);
 }
