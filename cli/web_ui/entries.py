@@ -28,7 +28,7 @@ class Entry:
     rank: its place in the queue after a reordering; None is its number.
     total: frames of the whole result, once it has run.
     origin: name of the earlier release's queue that it was taken from.
-    is_blocked: as in `Outcome`.
+    has_other_job: as in `Outcome`.
     """
 
     number: int
@@ -45,7 +45,7 @@ class Entry:
     rank: float | None = None
     total: int | None = None
     origin: str = ""
-    is_blocked: bool = False
+    has_other_job: bool = False
 
     @property
     def place(self) -> float:
@@ -130,7 +130,7 @@ def parse_entry(number: int, values: dict[str, Any]) -> tuple[Entry, list[str]]:
         rank=None if rank is None else float(rank),
         total=None if total is None else int(total),
         origin=str(values.get("origin", "")),
-        is_blocked=bool(values.get("is_blocked")),
+        has_other_job=bool(values.get("has_other_job")),
     )
     return entry, unknown
 

@@ -175,7 +175,7 @@ def entry_facts(
     """
     target = Path(entry.request.target)
     of_result = ["compare", "download"] * target.is_file() + ["reveal"] * is_local if entry.state == "done" else []
-    of_failure = ["log"] if entry.is_damaged else ["resume", *["restart"] * entry.is_blocked, "log"]
+    of_failure = ["log"] if entry.is_damaged else ["resume", *["restart"] * entry.has_other_job, "log"]
     actions = {"done": [*of_result, "log"], "failed": of_failure, "paused": ["resume"]}.get(entry.state)
     has_failed = entry.state == "failed" and not entry.is_damaged
     return {

@@ -129,7 +129,7 @@ class Queue:
             with suppress(MediaError):
                 entry.stamp = stamp_of(Path(entry.request.source)) if not entry.frames else entry.stamp
             entry.state, entry.lines, entry.summary = "waiting", (), ""
-            entry.is_blocked = False
+            entry.has_other_job = False
             self._save(entry)
             self.changed.notify_all()
 
@@ -137,7 +137,7 @@ class Queue:
         """Discard the unfinished work that blocks a request, and let that go on. Raises OutputError."""
         with self.changed:
             entry = self.entries.get(number)
-            if entry is not None and entry.is_blocked:
+            if entry is not None and entry.has_other_job:
                 discard_unfinished(Path(entry.request.target))
                 entry.frames = None
                 self.resume(number)
@@ -247,7 +247,7 @@ class Queue:
             self._fail(entry, (f"{type(error).__name__}: {error}",))
         else:
             entry.summary, entry.span_s = outcome.summary, outcome.span_s
-            entry.is_blocked = outcome.is_blocked
+            entry.has_other_job = outcome.has_other_job
             if outcome.target:
                 entry.request = replace(entry.request, target=str(outcome.target))
             if outcome.ok:

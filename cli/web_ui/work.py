@@ -28,7 +28,7 @@ from osediff_video.model_labels import label_model
 MODELS = ModelCache()
 """Of the queue, which releases it when nothing waits."""
 
-BLOCKED = 'has unfinished work that does not fit this job. Choose its settings again to finish it, or "Start over".'
+OTHER_JOB = 'has unfinished work that does not fit this job. Choose its settings again to finish it, or "Start over".'
 
 
 @dataclass(frozen=True)
@@ -39,7 +39,7 @@ class Outcome:
     span_s: time of its first frame in the source, and its length.
     target: where the result is, if an earlier one was renamed.
     seconds: what the result took, if this run made all of it; else 0.
-    is_blocked: other unfinished work of the result is in the way.
+    has_other_job: other unfinished work of the result is in the way.
     """
 
     ok: bool
@@ -48,7 +48,7 @@ class Outcome:
     span_s: tuple[float, ...] = ()
     target: Path | None = None
     seconds: float = 0.0
-    is_blocked: bool = False
+    has_other_job: bool = False
 
 
 Work = Callable[[Request, Callable[[Progress], None]], Outcome]
@@ -129,7 +129,7 @@ def carry_out_restore(request: Request, log: Log) -> Outcome:
         task = restorer.build_task(replace(item, seconds=request.seconds))
         ended = Runner(MODELS, log, records=restorer.records).run(task)
         outcome = describe_outcome(ended, log.lines)
-        if outcome.is_blocked:
+        if outcome.has_other_job:
             return outcome
         item = restorer.finish(ended)
     else:
@@ -143,9 +143,9 @@ def carry_out_restore(request: Request, log: Log) -> Outcome:
 
 def describe_outcome(ended: osediff_video.Outcome, told: list[str]) -> Outcome:
     """Return what became of a task in words. told: its messages."""
-    lines = outcome_of(ended.result, told).lines if ended.result else tuple(told)
     if isinstance(ended.error, OtherJobError):
-        return Outcome(False, (ended.reason,), BLOCKED, is_blocked=True)
+        return Outcome(False, (ended.reason,), OTHER_JOB, has_other_job=True)
+    lines = outcome_of(ended.result, told).lines if ended.result else tuple(told)
     if ended.state not in (MADE_NOW, MADE_EARLIER):
         reason = ended.reason.removeprefix(f"{ended.task.source}: ") if ended.result else ended.reason
         reason += "; enter another file name" * ended.is_blocked
