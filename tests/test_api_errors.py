@@ -1,10 +1,15 @@
 """An error that reaches a Python caller says which arguments and fields its flags are."""
 
+import pickle
+from pathlib import Path
+
 import numpy as np
 import pytest
 
 from osediff_video import OseDiffError, OutputError, UpscaleOptions, upscale_image
 from osediff_video.api.errors import naming_arguments
+from osediff_video.sources.folder import DamagedFrameError
+from osediff_video.target import TargetExistsError
 
 
 @pytest.mark.parametrize(
@@ -28,3 +33,12 @@ def test_a_refused_option_is_named_as_a_field():
     image = np.zeros((8, 8, 3), np.uint8)
     with pytest.raises(OseDiffError, match=r"--guidance is UpscaleOptions\.guidance"):
         upscale_image(image, model="lite-x2", options=UpscaleOptions(guidance=2))
+
+
+@pytest.mark.parametrize("error", [TargetExistsError("a: exists"), DamagedFrameError(Path("a"), "a: is damaged")])
+def test_errors_pass_between_processes_with_their_note(error):
+    with pytest.raises(type(error)), naming_arguments():
+        raise error
+    copied = pickle.loads(pickle.dumps(error))
+    assert str(copied) == str(error)
+    assert "=True" in copied.__notes__[0]
