@@ -17,10 +17,15 @@ def read_json(file: Path) -> dict[str, Any]:
 
 
 def write_json(file: Path, values: dict[str, Any]) -> None:
+    """Replace a file with values as JSON. Raises OSError."""
+    replace_file(file, json.dumps(values).encode())
+
+
+def replace_file(file: Path, data: bytes) -> None:
     """Replace a file, whole or not at all, even if the power fails. Raises OSError."""
     part = file.with_suffix(".part")
-    with part.open("w", encoding="utf-8") as stream:
-        stream.write(json.dumps(values))
+    with part.open("wb") as stream:
+        stream.write(data)
         stream.flush()
         with suppress(OSError):  # some shares cannot
             os.fsync(stream.fileno())

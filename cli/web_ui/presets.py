@@ -7,6 +7,7 @@ from pathlib import Path
 import platformdirs
 
 from cli.web_ui.form import offered_options
+from cli.web_ui.json_files import replace_file
 from cli.web_ui.request import Request
 from osediff_video import Encoding, Preset, PresetError, UpscaleOptions, VideoOptions, read_preset
 
@@ -41,9 +42,8 @@ def save_preset(name: str, request: Request, overwrite: bool = False) -> Path:
     if path.exists() and not overwrite:
         raise PresetError("A preset of this name already exists; enter another name")
     path.parent.mkdir(parents=True, exist_ok=True)
-    part = path.with_suffix(".part")
-    part.write_bytes(data)
-    return part.replace(path)
+    replace_file(path, data)
+    return path
 
 
 def format_preset(name: str, request: Request) -> str:
