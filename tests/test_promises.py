@@ -1,4 +1,4 @@
-"""What releases offered works on: see `tests/releases/list_offers.py`."""
+"""What releases offered works on: see `tests/releases/README.md`."""
 
 import json
 import shutil
@@ -14,10 +14,11 @@ from click.testing import CliRunner
 from PIL import Image
 
 from cli.main import cli
+from cli.web_ui.memory import Memory
 from cli.web_ui.queue import read_entry
 from image_core.compat.former_modules import FORMER_MODULES
 from image_core.models.catalogue import ALIASES, find_model
-from osediff_video import MADE_EARLIER, Damage, VideoOptions
+from osediff_video import MADE_EARLIER, Damage, VideoOptions, read_preset
 from osediff_video.resolve.job import resolve_job
 from osediff_video.workflow.restore.settings import Settings
 from tests.releases.list_offers import NOT_REPORTED, commands, positions, public_names, recipe_words, reported
@@ -30,9 +31,9 @@ from train.config import DataConfig, Recipe
 from train.recipe import build
 
 ROOT = Path(__file__).parents[1]
-RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0")
+RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0")
 """Commits: 0.1.0 is 0a90805, 0.2.0 fe4f04b, 0.3.0 0fdfca2 (it reports 0.2.0), 0.4.0 447d705, 0.5.0 978b048,
-0.6.0 3338da1, 0.7.0 a10a5f94, 0.8.0 82151bc0, and 0.9.0 66c3e6c5."""
+0.6.0 3338da1, 0.7.0 a10a5f94, 0.8.0 82151bc0, 0.9.0 66c3e6c5, and 0.10.0 d7b67824."""
 
 WITH_QUEUE = RELEASES[3:]
 
@@ -120,10 +121,20 @@ def test_a_stored_queue_opens_with_all_that_was_asked(release):
         assert json.loads(file.read_text())["request"].items() <= vars(request).items() and request.words()
 
 
+def test_the_stored_settings_of_the_web_ui_open_whole():
+    folder = ROOT / "tests/releases/0.10.0/settings"
+    stored = json.loads((folder / "memory.json").read_text())["settings"]
+    assert stored.items() <= Memory(folder).recall_settings()["settings"].items()
+    preset = read_preset(folder / "Family tapes.toml")
+    assert (preset.model, preset.image.denoise, preset.video.size) == ("lite-x2-small", 0.4, "1080p")
+    assert preset.encoding.tv
+
+
 @pytest.mark.integration
+@pytest.mark.parametrize("release", ["0.9.0", "0.10.0"])
 @pytest.mark.parametrize("result", COMMANDS)
-def test_what_0_9_0_finished_counts(result, tmp_path, monkeypatch):
-    monkeypatch.chdir(shutil.copytree(ROOT / "tests/releases/0.9.0/finished", tmp_path / "copy"))
+def test_what_a_release_finished_counts(release, result, tmp_path, monkeypatch):
+    monkeypatch.chdir(shutil.copytree(ROOT / "tests/releases" / release / "finished", tmp_path / "copy"))
     monkeypatch.setattr("platformdirs.user_state_path", lambda *_, **__: tmp_path / "copy" / "state")
     written = Path(result).stat().st_mtime_ns
     outcome = CliRunner().invoke(cli, [*COMMANDS[result].split(), "--device", "cpu"])
@@ -253,7 +264,7 @@ COMMANDS_OF_MODELS = {
     "watch . -o ../watched --once --settle 0.1": "../watched",
     "still in.mkv --at 0 -o out.png": "out.png",
 }
-"""What took a model in 0.8.0 and 0.9.0, and what it writes. `still` took only those with a latent."""
+"""What took a model in 0.8.0 to 0.10.0, and what it writes. `still` took only those with a latent."""
 
 WITH_STILL = ("none", "cascade", "lite", "stable-diffusion", "dual-lora")
 ALWAYS = "restore in.mkv in.png -o out --scale 2"

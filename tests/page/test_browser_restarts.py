@@ -2,6 +2,7 @@
 
 import os
 import shlex
+import shutil
 import tarfile
 
 import pytest
@@ -9,6 +10,7 @@ from PIL import Image
 
 from cli.web_ui.entries import read_entry
 from cli.web_ui.takeover import hash_folders
+from tests.releases.write_settings import CHOICES, MEMORY, PRESET
 from tests.support.browser import (
     LONG_MS,
     ROOT,
@@ -46,15 +48,38 @@ def list_results(folder):
     return sorted(path.relative_to(folder).as_posix() for path in folder.rglob("*.*") if ".report" not in path.parts)
 
 
-def test_a_queue_that_0_9_0_left_half_done_goes_on_from_another_folder(chromium, home):
-    with tarfile.open(ROOT / "tests/releases/half_queued_0.9.0.tar.gz") as archive:
+def unpack_queue(release, home):
+    """Fill a home folder with the half-finished queue of a release, and return the queue's folder."""
+    with tarfile.open(ROOT / f"tests/releases/half_queued_{release}.tar.gz") as archive:
         archive.extractall(home, filter="data")
-    family = home / "Family"
-    (queue,) = (home / ".local/state/osediff/page").iterdir()
+    (queue,) = (home / ".local/state/osediff/page").glob("*/")
     for entry in queue.glob("*.json"):
         entry.write_text(entry.read_text().replace("HOME", str(home)))
         stored = read_entry(entry)
         os.utime(stored.request.source, ns=(0, stored.stamp[1]))  # an archive rounds it
+    return queue
+
+
+def test_the_queue_and_the_settings_of_0_10_0_are_kept(chromium, home):
+    unpack_queue("0.10.0", home)
+    for place in (home / MEMORY, home / PRESET):
+        place.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(ROOT / "tests/releases/0.10.0/settings" / place.name, place)
+
+    with running_gui(home, home / "elsewhere") as address, looking(chromium, address) as page:
+        shown_in(page.locator("#queue-count"), "3 done", LONG_MS)
+        button(page, "Log b.mp4").click()
+        assert "60 frames, 36 of them made" in job(page, "b.mp4").inner_text()
+        assert {label: control(page, label).input_value() for label in CHOICES} == CHOICES
+        assert control(page, "Noise removal").input_value() == "0.4"
+        assert control(page, "For a TV").is_checked()
+        assert page.locator("option:checked", has_text="Family tapes").count() == 1
+    assert len(read_times(home / "Videos/Restored/Family/b.mp4")) == 60
+
+
+def test_a_queue_that_0_9_0_left_half_done_goes_on_from_another_folder(chromium, home):
+    queue = unpack_queue("0.9.0", home)
+    family = home / "Family"
     queue.rename(queue.with_name(hash_folders(family, family)))
 
     with running_gui(home, home / "elsewhere") as address, looking(chromium, address) as page:

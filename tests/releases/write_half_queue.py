@@ -1,7 +1,7 @@
 """Write a home folder in which `gui` has half finished its queue: run it in a release, with the archive's path.
 
-The web UI was started in ~/Family. It has finished a.jpg and one segment of b.mkv, and c.png waits.
-The stored queue has HOME in place of the home folder.
+The web UI was started in ~/Family, and writes to ~/Videos. It has finished a.jpg and one segment of b.mkv, and c.png
+waits. The stored queue has HOME in place of the home folder.
 """
 
 import json
@@ -33,11 +33,11 @@ with tempfile.TemporaryDirectory() as folder:
         address = process.stderr.readline().split()[0]
         files = [{"source": name, "controls": {}, "automatic": True} for name in ("a.jpg", "b.mkv", "c.png")]
         urlopen(f"{address}/api/restore", json.dumps({"files": files, "earlier": "ask"}).encode()).close()
-        while not list(family.glob("Restored/b.mp4.osediff/00000.mkv")):
+        while not list(Path(folder).glob("Videos/Restored/**/b.mp4.osediff/00000.mkv")):
             time.sleep(0.005)
         process.send_signal(signal.SIGINT)
     for entry in Path(folder).glob(".local/state/osediff/page/*/*.json"):
         entry.write_text(entry.read_text().replace(folder, "HOME"))
     with tarfile.open(sys.argv[1], "w:gz") as archive:
-        for name in ("Family", ".local/state"):
+        for name in ("Family", "Videos", ".local/state"):
             archive.add(Path(folder, name), name)

@@ -7,7 +7,9 @@ import av
 import pytest
 
 from image_core.storage.sealed import read_sealed
+from tests.releases import write_tv_job
 from tests.releases.write_default_jobs import ARGUMENTS, run
+from tests.support.decoder_buffer import simulate_buffer
 
 pytestmark = pytest.mark.integration
 
@@ -15,9 +17,7 @@ RELEASES = Path(__file__).parents[1] / "releases"
 
 
 @pytest.mark.parametrize("name", ARGUMENTS)
-@pytest.mark.parametrize(
-    "release", ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", pytest.param("0.9.0", marks=pytest.mark.slow)]
-)
+@pytest.mark.parametrize("release", ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"])
 @pytest.mark.sample(7)
 def test_a_default_job_resumes(release, name, tmp_path, monkeypatch):
     folder = Path(shutil.copytree(RELEASES / release, tmp_path / "jobs"))
@@ -29,3 +29,12 @@ def test_a_default_job_resumes(release, name, tmp_path, monkeypatch):
         frames = [(frame.width, frame.height, frame.format.name) for frame in container.decode(video=0)]
     assert frames == [tuple(begun["settings"][key] for key in ("width", "height", "pix_fmt"))] * 30
     assert run(folder, name).already_finished
+
+
+def test_a_tv_job_of_0_10_0_resumes_within_its_level(tmp_path):
+    folder = Path(shutil.copytree(RELEASES / "0.10.0", tmp_path / "jobs"))
+    result = write_tv_job.run(folder)
+    assert (result.frames, result.resumed) == (60, 24)
+    assert result.verification.ok
+    assert simulate_buffer(result.target).least_fill > 0
+    assert write_tv_job.run(folder).already_finished

@@ -58,7 +58,7 @@ def go_on(folder, model=None, encoding=LOSSLESS, **options):
     )
 
 
-@pytest.mark.parametrize(("release", "strength"), [("0.1.0", 0.6), *((f"0.{minor}.0", 0.7) for minor in range(2, 10))])
+@pytest.mark.parametrize(("release", "strength"), [("0.1.0", 0.6), *((f"0.{minor}.0", 0.7) for minor in range(2, 11))])
 @pytest.mark.sample(5)
 def test_unfinished_work_of_a_release_goes_on_as_it_was_begun(work, release, strength):
     folder = work(release)
