@@ -24,3 +24,4 @@ jobs:
         env:
           PIP_EXTRA_INDEX_URL: https://download.pytorch.org/whl/cpu
           UV_TORCH_BACKEND: cpu
+          TMPDIR: ${{ runner.temp }} # the runner's /tmp is in RAM
