@@ -5,6 +5,7 @@ import hashlib
 import os
 import secrets
 import shutil
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -45,11 +46,25 @@ def replacing(path: Path) -> Iterator[Path]:
         part.unlink(missing_ok=True)
 
 
+def flush_descriptor(descriptor: int) -> None:
+    """Do as `os.fsync`. On macOS, that alone leaves the data in the drive's cache. Raises OSError."""
+    if sys.platform == "darwin":
+        import fcntl
+
+        try:
+            fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
+            return
+        except OSError as error:
+            if error.errno not in (*NO_SYNC, errno.ENOTTY):  # as on network shares
+                raise
+    os.fsync(descriptor)
+
+
 def flush_to_disk(path: Path) -> None:
     """Return when the content of a file is on the disk, not only in the system's cache. Raises OSError."""
     file = os.open(path, os.O_RDWR)
     try:
-        os.fsync(file)
+        flush_descriptor(file)
     except OSError as error:
         if error.errno not in NO_SYNC:
             raise
@@ -62,7 +77,7 @@ def sync_folder(folder: Path) -> None:
     try:
         descriptor = os.open(folder, os.O_RDONLY)
         try:
-            os.fsync(descriptor)
+            flush_descriptor(descriptor)
         finally:
             os.close(descriptor)
     except OSError as error:

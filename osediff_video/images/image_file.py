@@ -215,7 +215,7 @@ def write_image(path: Path, image: ImageFile, *, overwrite: bool = False) -> Non
             metadata = written_metadata(image, path.suffix)
             file.write(encode(pixels_of(image), path.suffix, image.icc, image.exif, metadata, image.sampling))
             file.flush()
-            os.fsync(file.fileno())
+            os.fsync(file.fileno())  # for frames on macOS, one `sync_folder` then flushes the drive's cache
         put_in_place(part, path, overwrite)
     except (OSError, ValueError, RuntimeError, SystemError, struct.error, KeyError) as error:
         raise OutputError(f"{path}: cannot write this image: {first_line(error)}") from error

@@ -1,11 +1,13 @@
 """A file that is written anew is there whole, or as it was."""
 
+import errno
 import os
 import stat
+from types import SimpleNamespace
 
 import pytest
 
-from image_core.storage.files import replacing, sha256, write_whole
+from image_core.storage.files import flush_to_disk, replacing, sha256, sync_folder, write_whole
 
 
 class StopError(Exception):
@@ -78,10 +80,43 @@ def test_a_hash_is_that_of_the_content(tmp_path):
 def test_a_new_content_is_on_the_disk_before_it_takes_the_place(tmp_path, monkeypatch):
     """Or a power cut could leave an empty file where a whole one stood."""
     path, done = tmp_path / "notes.txt", []
-    real_fsync, real_replace = os.fsync, type(path).replace
-    monkeypatch.setattr(os, "fsync", lambda file: (done.append("flushed"), real_fsync(file))[1])
+    real_replace = type(path).replace
+    monkeypatch.setattr("image_core.storage.files.flush_descriptor", lambda _: done.append("flushed"))
     monkeypatch.setattr(
         type(path), "replace", lambda part, target: (done.append("replaced"), real_replace(part, target))[1]
     )
     write_whole(path, "new")
     assert done == ["flushed", "replaced"]
+
+
+@pytest.fixture
+def macos(monkeypatch):
+    """Pretend macOS. Return the flushes so far, and the error number with which a full one fails."""
+    fcntl = pytest.importorskip("fcntl")
+    disk = SimpleNamespace(flushes=[], error=None)
+
+    def control(_, command):
+        if disk.error:
+            raise OSError(disk.error, os.strerror(disk.error))
+        disk.flushes.append(command)
+
+    monkeypatch.setattr("image_core.storage.files.sys", SimpleNamespace(platform="darwin"))
+    monkeypatch.setattr(fcntl, "F_FULLFSYNC", "full", raising=False)
+    monkeypatch.setattr(fcntl, "fcntl", control)
+    monkeypatch.setattr(os, "fsync", lambda _: disk.flushes.append("plain"))
+    return disk
+
+
+@pytest.mark.parametrize(("error", "kind"), [(None, "full"), (errno.ENOTSUP, "plain"), (errno.ENOTTY, "plain")])
+def test_macos_flushes_the_cache_of_the_drive_where_it_can(tmp_path, macos, error, kind):
+    macos.error = error
+    write_whole(tmp_path / "notes.txt", "new")
+    sync_folder(tmp_path)
+    assert macos.flushes == [kind, kind]
+
+
+def test_macos_reports_a_failed_flush(tmp_path, macos):
+    macos.error = errno.EIO
+    (tmp_path / "notes.txt").touch()
+    with pytest.raises(OSError, match="Input/output"):
+        flush_to_disk(tmp_path / "notes.txt")
