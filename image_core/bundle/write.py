@@ -3,8 +3,6 @@
 import dataclasses
 import errno
 import json
-import secrets
-import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -21,6 +19,7 @@ from image_core.bundle.description import (
 from image_core.errors import OutputError
 from image_core.kinds import KINDS
 from image_core.storage.files import sha256
+from image_core.storage.permissions import inherit_permissions, staging_folder
 
 
 @contextmanager
@@ -31,20 +30,15 @@ def new_bundle(path: Path) -> Iterator[Path]:
     """
     if path.exists() or path.is_symlink():
         raise OutputError(f"{path}: exists already; remove it or choose another name for the bundle")
-    part = path.with_name(f".osediff-{secrets.token_hex(8)}")
     try:
-        part.mkdir()
-        yield part
-        mode = part.stat().st_mode & 0o777  # as the user's umask has it; the library leaves files to their owner alone
-        for file in part.rglob("*"):
-            file.chmod(mode if file.is_dir() else mode & 0o666)
-        part.rename(path)
+        with staging_folder(path.parent) as part:
+            yield part
+            inherit_permissions(part)  # safetensors writes private files, and linked ones come from elsewhere
+            part.rename(path)
     except (OSError, SafetensorError) as error:
         full = isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT)
         reason = "no disk space is left" if full or "No space left" in str(error) else str(error)
         raise OutputError(f"{path}: the model cannot be written: {reason}") from error
-    finally:
-        shutil.rmtree(part, ignore_errors=True)
 
 
 def write_config(folder: Path, config: BundleConfig) -> BundleConfig:

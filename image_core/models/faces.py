@@ -86,7 +86,7 @@ def pull_files(
     report(f"licence: {CARD['licence']}")
     by_hand = "download {missing} yourself into {folder} and repeat the command"
     download = Download(NAME, (), HASHES, by_hand, links={name: Link(url) for name, url in URLS.items()})
-    fetcher = Fetcher(get_folder().parent, offline, report=report)
+    fetcher = Fetcher(get_folder().parent, offline, report=report, private=False)
     if progress is None:
         return fetcher.fetch(download)
     # the total is rounded, and reaching it means that the download is over

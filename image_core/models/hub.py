@@ -35,6 +35,7 @@ from image_core.models.transfer import Transfer, count_bytes, receive_file
 from image_core.storage.files import link_or_copy, refuse_stand_ins, sha256, write_whole
 from image_core.storage.json_file import read_object
 from image_core.storage.locks import make_lock
+from image_core.storage.permissions import create_folder
 
 PAUSES_S = (1.0, 4.0)
 
@@ -45,7 +46,7 @@ class Fetcher:
 
     root: folder of all downloads. offline: use only what is here. endpoint: of the Hub; None is HF_ENDPOINT or
     huggingface.co. report: told in sentences. progress: called with the bytes of a download so far; None shows the
-    Hub's progress bar for each file.
+    Hub's progress bar for each file. private: nobody else may plant a file there; not for what is used in place.
     """
 
     root: Path
@@ -53,6 +54,7 @@ class Fetcher:
     endpoint: str | None = None
     report: Callable[[str], None] = lambda _: None
     progress: Callable[[int], None] | None = None
+    private: bool = True
 
     def fetch(self, download: Download, paths: Iterable[str] | None = None) -> Path:
         """Bring the files `paths` of `download`, by default all, and return their folder.
@@ -69,9 +71,10 @@ class Fetcher:
         folder = self.root / download.folder
         mirrors = Sources(list(download.sources))
         try:
-            self.root.mkdir(mode=0o700, parents=True, exist_ok=True)  # nobody else may plant a file where ours will be
+            self.root.parent.mkdir(parents=True, exist_ok=True)
+            create_folder(self.root, private=self.private)
             with make_lock(self.root / f".{download.folder}.lock"):
-                folder.mkdir(mode=0o700, exist_ok=True)
+                create_folder(folder, private=self.private)
                 wanted = download.files if paths is None else paths
                 missing = [path for path in wanted if not self.reuse_file(download, path)]
                 if missing and (self.offline or is_offline_mode()):

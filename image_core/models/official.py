@@ -1,6 +1,5 @@
 """Make a bundle from the published `osediff.pkl` and a Stable Diffusion folder or file."""
 
-import tempfile
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -28,6 +27,7 @@ from image_core.options import UpscaleOptions
 from image_core.prompts.ram import read_ram
 from image_core.prompts.text_encoder import TextEncoder
 from image_core.storage.files import flush_to_disk, sha256
+from image_core.storage.permissions import staging_folder
 from image_core.storage.tensors import fill
 
 FACE_BLOB_ID = "4465e04da247be8f9af700f8cafbbd906439430c"
@@ -160,8 +160,8 @@ def add_tagger(bundle: Bundle, tagger: Path, dape: Path) -> Bundle:
     """
     names = [f"tagger/{name}" for name in TAGGER_FILES]
     try:
-        with tempfile.TemporaryDirectory(prefix=".osediff-", dir=bundle.path) as scratch:
-            staged = Path(scratch) / "new"
+        with staging_folder(bundle.path) as scratch:
+            staged = scratch / "new"
             with new_bundle(staged) as part:
                 read_ram(tagger, dape).save(part, torch.float16)
                 config = replace(

@@ -152,9 +152,9 @@ def names_of(error: Exception) -> set[str]:
 
 
 def open_no_link(path: Path) -> BinaryIO:
-    """Open a file to append to, for its owner alone, and never one that a link leads to."""
+    """Open a file to append to, and never one that a link leads to."""
     flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND | getattr(os, "O_NOFOLLOW", 0) | getattr(os, "O_BINARY", 0)
-    return os.fdopen(os.open(path, flags, 0o600), "ab")
+    return os.fdopen(os.open(path, flags, 0o666), "ab")
 
 
 def note_of(file: Path) -> Path:

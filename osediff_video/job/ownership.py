@@ -3,10 +3,12 @@
 import os
 import re
 import shutil
+import stat
 import tempfile
 from pathlib import Path
 
 from image_core.errors import OutputError
+from image_core.storage.permissions import create_folder, reset_windows_acl
 from osediff_video.litter import is_litter
 
 OUR_NAME = re.compile(
@@ -21,8 +23,9 @@ def claim_folder(folder: Path) -> None:
 
     Raises OutputError for a link, another user's folder, or one that holds a user's files.
     """
-    if not os.path.lexists(folder):
-        create_private_folder(folder)
+    is_new = not os.path.lexists(folder)
+    if is_new:
+        create_job_folder(folder)
     where = f"{folder}: is needed for unfinished work, but"
     if folder.is_symlink():
         raise OutputError(f"{where} is a link; remove it or choose another output")
@@ -36,10 +39,16 @@ def claim_folder(folder: Path) -> None:
             raise OutputError(
                 f"{where} holds {path.name}, which this program did not write; move it away or choose another output"
             )
+    if not is_new:
+        reset_windows_acl(folder)  # releases up to 0.10.0 made it private, which the result would inherit
 
 
-def create_private_folder(folder: Path) -> None:
-    folder.mkdir(mode=0o700, exist_ok=True)
+def create_job_folder(folder: Path) -> None:
+    """Create it private only below a sticky folder such as /tmp. Elsewhere, whoever may write can also replace it.
+
+    The result is written in it, and shares can derive a file's permissions from the mode of its folder.
+    """
+    create_folder(folder, private=bool(folder.parent.stat().st_mode & stat.S_ISVTX))
     if not os.access(folder, os.W_OK):  # the share gave it to another owner, and we write through the group
         folder.rmdir()
         folder.mkdir(exist_ok=True)

@@ -1,0 +1,72 @@
+"""Give a result the permissions of any new file in its folder.
+
+A file gets them where it is created, and keeps them when it is moved or linked. On Windows, a folder of mode 0700,
+such as a `TemporaryDirectory`, gives all files in it an ACL for their owner alone. So no result may be written there.
+"""
+
+import os
+import secrets
+import shutil
+import stat
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+IS_WINDOWS = os.name == "nt"
+NO_WINDOW = getattr(subprocess, "CREATE_NO_WINDOW", 0)
+POSIX_ACLS = ("system.posix_acl_access", "system.posix_acl_default")
+
+
+def create_folder(folder: Path, *, private: bool) -> None:
+    """Create a folder unless it exists. private: for its owner alone, except on Windows. Raises OSError."""
+    folder.mkdir(mode=0o700 if private and not IS_WINDOWS else 0o777, exist_ok=True)
+
+
+@contextmanager
+def staging_folder(parent: Path) -> Iterator[Path]:
+    """Yield a new hidden folder for results that will be moved out of it. It is removed at the end. Raises OSError."""
+    folder = parent / f".osediff-{secrets.token_hex(8)}"
+    folder.mkdir()
+    try:
+        yield folder
+    finally:
+        shutil.rmtree(folder, ignore_errors=True)
+
+
+def inherit_permissions(folder: Path) -> None:
+    """Give a folder and its content the permissions of new ones, as far as the file system allows. Raises OSError."""
+    if IS_WINDOWS:
+        reset_windows_acl(folder)
+        return
+    with staging_folder(folder.parent) as new_folder:
+        new_file = new_folder / "file"
+        new_file.touch()
+        for path in (folder, *folder.rglob("*")):
+            copy_permissions(new_folder if path.is_dir() else new_file, path)
+
+
+def copy_permissions(source: Path, target: Path) -> None:
+    """Copy the group, the mode and the ACLs. Many shares have none of them. Raises OSError."""
+    status = source.stat()
+    if sys.platform != "win32":
+        with suppress(OSError):
+            os.chown(target, -1, status.st_gid)
+    if target.stat().st_mode != status.st_mode:  # for a user outside the group, chmod would clear the setgid bit
+        with suppress(OSError):
+            target.chmod(stat.S_IMODE(status.st_mode))
+    if sys.platform == "linux":
+        for name in POSIX_ACLS:
+            with suppress(OSError):
+                os.setxattr(target, name, os.getxattr(source, name))
+
+
+def reset_windows_acl(folder: Path) -> None:
+    """Replace the ACLs of a folder and its content with inherited ones. Do nothing on other systems."""
+    if not IS_WINDOWS:
+        return
+    icacls = Path(os.environ.get("SYSTEMROOT", r"C:\Windows"), "System32", "icacls.exe")
+    command = [icacls, folder.absolute(), "/reset", "/T", "/C", "/L"]
+    with suppress(OSError):
+        subprocess.run(command, capture_output=True, check=False, creationflags=NO_WINDOW)
