@@ -15,7 +15,6 @@ from image_core.bundle import TAGGER_FILES, WITHOUT_DIFFUSION, Bundle, BundleCon
 from image_core.community.catalogue import entries
 from image_core.models.catalogue import find_model
 from image_core.models.prefilters import find_prefilters
-from image_core.models.published import KNOWN
 from image_core.models.read_capabilities import read_capabilities
 from image_core.objections import judge_options
 from osediff_video import option_specs
@@ -24,7 +23,7 @@ from osediff_video.workflow.restore.settings import Settings
 
 ROOT = Path(__file__).parent.parent
 RESULTS = ROOT / "benchmarks" / "results"
-PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
+PAGES = [ROOT / "README.md", ROOT / "benchmarks" / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
 MARK = re.compile(
     r"(<!-- table: (\w+), made by `python docs/make_tables.py` -->\n)(.*?)(<!-- end of table -->)", re.DOTALL
 )
@@ -35,12 +34,12 @@ GAINS = {"luma": "+.2f", "chroma": "+.2f", "lpips": "+.0f", "flicker": ".2f"}
 GAIN_TITLES = ["luma, dB", "chroma, dB", "LPIPS, %", "flicker"]
 REAL = "real pairs"
 ONE_STEP = {
-    "adcsr": ("a faster OSEDiff", "GPU, 6 GB", "0.03 s/frame†"),
-    "sd21": ("OSEDiff itself", "GPU, 4 GB", "0.11 s/frame†"),
-    "pisa-sr": ("adjustable detail", "GPU, 4 GB", "0.09 s/frame†"),
-    "seedvr2": ("restores several frames together; can alter content", "GPU, 8 GB", "7 s/frame‡"),
+    "adcsr": "a faster OSEDiff",
+    "sd21": "OSEDiff itself",
+    "pisa-sr": "adjustable detail",
+    "seedvr2": "restores several frames together; can alter content",
 }
-"""Use, hardware, and the time that others report; docs/sd21.md has the sources."""
+"""What each large model is for. Their figures are in docs/sd21.md and docs/results.md."""
 
 TRIALS: dict[str, dict[str, Any]] = {
     "strength": {"--strength": 0.5, "--strength 1.5": 1.5},
@@ -125,15 +124,15 @@ def tabulate_model_choice() -> str:
     def format_minutes(name: str, *scales: int) -> str:
         return ", ".join(f"x{scale}: {24 * costs[f'{name}, x{scale}'][0]:.1f} min" for scale in scales)
 
-    best_download = f"{entries()['best'].download_bytes / 1e6:.0f} MB"
+    best_needs = f"CPU, a {entries()['best'].download_bytes / 1e6:.0f} MB download"
     body = [
-        ["`fast`", "long videos; smoother", "CPU", "none", format_minutes("fast", 2), "yes"],
-        ["`standard`, the default", "most videos", "CPU", "none", format_minutes("standard", 2, 4), "yes"],
-        ["`best`", "more detail", "CPU", best_download, format_minutes("best", 2, 4), "yes"],
+        ["`fast`", "long videos; smoother", "CPU", format_minutes("fast", 2), "yes"],
+        ["`standard`, the default", "most videos", "CPU", format_minutes("standard", 2, 4), "yes"],
+        ["`best`", "more detail", best_needs, format_minutes("best", 2, 4), "yes"],
     ]
-    for name, (use, hardware, time) in ONE_STEP.items():
-        body.append([f"`{name}`", use, hardware, f"{KNOWN[name].gigabytes[0]:.1f} GB", time, "**no**"])
-    return table(["`--model`", "for", "needs", "download", "time", "run with real weights"], body, text_columns=6)
+    for name, use in ONE_STEP.items():
+        body.append([f"`{name}`", use, "GPU, a large download", "not measured", "**no**"])
+    return table(["`--model`", "for", "needs", "time", "tested with real weights"], body, text_columns=5)
 
 
 def film_time() -> str:
