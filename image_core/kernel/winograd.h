@@ -1,6 +1,6 @@
 // Winograd's F(6x6, 3x3): 36 results of a 3x3 convolution from 8x8 values with 64 products in place of 324.
 // https://arxiv.org/abs/1509.09308; result = A' [(G weights G') * (B' values B)] A, at the points 0, 1, -1, 2, -2, 1/2, -1/2.
-// G is in layers.py, where weights are prepared.
+// G is in binding.py.
 #include "lanes.h"
 
 #define RESULTS 6
