@@ -27,6 +27,8 @@ OPTIONS_IN_0_2_0 = frozenset({
 OPTIONS_OF_0_2_0 = {"libx264": {"threads": "8"}}
 """What that release passed to an encoder unasked, besides the CRF and the encoder's own parameter string."""
 
+DTYPES = ("float32", "float16", "bfloat16")
+
 FORMER_CRF = {"libx264": 16, "libx265": 18, "libsvtav1": 20, "libvpx-vp9": 20}
 """The default CRF up to 0.3.0, by codec."""
 
@@ -45,7 +47,7 @@ def former_fingerprints(
     added: Mapping[str, Any],
     found: Mapping[str, Any] | None = None,
 ) -> set[str]:
-    """Return the hashes by which 0.2.0 recorded a finished result with these settings, by any engine.
+    """Return the hashes by which 0.2.0 recorded a finished result with these settings, by any engine and precision.
 
     usual: the defaulted settings. model: its identity in 0.2.0. found: defaulted settings as the result has them.
     added: the later settings, each with its former value. Empty where the user asks for a newer option.
@@ -55,6 +57,7 @@ def former_fingerprints(
     known = {name: value for name, value in settings.items() if name not in added}
     models = {model, re.sub(r" \S+ \d+(\.\d+)+$", "", model)}
     models |= {former for name in models for former in predecessors(name)}
+    models |= {other for name in models for other in vary_precision(name)}
     choices = {name: [known[name], value] for name, value in (found or {}).items() if known[name] != value}
     choices["model"] = list(models)
     if known["deinterlace"] in ("found", "auto"):  # the presets for tapes and discs said "on", animation "off"
@@ -62,6 +65,12 @@ def former_fingerprints(
         choices["deinterlace"] = ["auto", "on", *["off"] * is_animation]
     variants = (known | dict(zip(choices, values, strict=True)) for values in itertools.product(*choices.values()))
     return {fingerprint(one | {"options": options}) for one in variants for options in former_options(one, usual)}
+
+
+def vary_precision(model: str) -> Iterator[str]:
+    """Yield a model's identity in each precision; a second type is the autoencoder's. "auto" went by the machine."""
+    for types in (*itertools.permutations(DTYPES, 1), *itertools.permutations(DTYPES, 2)):
+        yield re.sub(r"( b?float\d+)+", " " + " ".join(types), model)
 
 
 def former_options(settings: Mapping[str, Any], usual: Collection[str]) -> Iterator[list[list[str]]]:

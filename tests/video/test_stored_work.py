@@ -174,6 +174,13 @@ def test_a_finished_result_of_0_2_0_counts(work):
         go_on(folder, temporal="off")
 
 
+@pytest.mark.parametrize("precision", ["bfloat16", "float16", "float32 bfloat16"])
+def test_a_finished_result_of_0_2_0_counts_in_any_precision(precision):
+    settings = {"model": f"mine 0123456789abcdef {precision}", "deinterlace": "off", "codec": "ffv1", "options": []}
+    assert fingerprint(settings) in former_fingerprints(settings, (), "mine 0123456789abcdef float32", {})
+    assert fingerprint(settings) not in former_fingerprints(settings, (), "mine fedcba9876543210 float32", {})
+
+
 def test_a_younger_option_that_is_asked_for_is_not_finished_by_0_2_0():
     """Left to the program it is: the result is there, and as good as it was."""
     for asked, usual, counts in ((True, ("fuse",), True), (True, (), False), (False, (), True)):
