@@ -17,13 +17,23 @@ PATIENCE_S, LIMITING_SHARE = 20.0, 0.7
 
 
 def encoder_for_device(plan: VideoPlan, is_on_gpu: bool) -> EncoderPlan:
-    """Return the encoder of a new job whose model runs on a GPU or on the CPU."""
+    """Return the encoder of a job whose model runs on a GPU or on the CPU.
+
+    Under a bitrate cap, only one thread gives the same bits in every run. A GPU would wait for it, so speed wins.
+    """
     encoder = plan.encoder
     if not is_on_gpu or encoder.codec != "libx264" or "threads" in plan.encoding.options:
         return encoder
-    if "maxrate" in dict(encoder.options):  # repeatable only on one thread
-        return encoder
     return replace(encoder, options=tuple(sorted((dict(encoder.options) | {"threads": X264_THREADS_WITH_GPU}).items())))
+
+
+def lift_thread_limit(plan: VideoPlan, is_on_gpu: bool, report: Callable[[str], None]) -> VideoPlan:
+    """Return the plan of a resumed job. One that began with a single x264 thread gets more beside a GPU."""
+    encoder = encoder_for_device(plan, is_on_gpu)
+    if dict(plan.encoder.options).get("threads") != "1" or encoder == plan.encoder:
+        return plan
+    report(f"note: this job began with one x264 thread, and goes on with {X264_THREADS_WITH_GPU} to keep the GPU busy")
+    return replace(plan, encoder=encoder)
 
 
 def could_use_hardware(plan: VideoPlan, is_on_gpu: bool) -> bool:

@@ -20,6 +20,7 @@ from image_core.upscalers.by_name import reload_upscaler
 from image_core.upscalers.clips import ClipUpscaler
 from image_core.upscalers.interface import Upscaler
 from osediff_video.job.begin import find_earlier
+from osediff_video.job.encoder_pace import lift_thread_limit
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import MANIFEST, Job
 from osediff_video.job.gaps import repair_earlier_job
@@ -48,6 +49,7 @@ def running_job(plan: VideoPlan, upscaler: Upscaler, job: Job) -> Iterator[tuple
         if "maxrate" in dict(plan.encoder.options) and "maxrate" not in dict(manifest.settings["options"]):
             upscaler.report("note: this job began without the bitrate cap of --tv, and stays so; --restart adds it")
         plan = replace(with_job_encoder(plan, manifest), options=replace(plan.options, **video))
+        plan = lift_thread_limit(plan, upscaler.is_on_gpu, upscaler.report)
         upscaler = upscaler.with_options(replace(upscaler.options, **images)) if images else upscaler
         upscaler.scheduler.use_workload(*plan.upscaled_size, Workload(**computation["workload"]))
         repair_earlier_job(plan, job)

@@ -1,15 +1,19 @@
-"""`--tv` keeps the bitrate and the buffer of its level, with the same bits in every run."""
+"""`--tv` keeps the bitrate and the buffer of its level, with the same bits in every run on a CPU."""
 
+import shutil
 from dataclasses import replace
 from fractions import Fraction
-from types import SimpleNamespace
+from pathlib import Path
 
 import pytest
 
-from osediff_video import Encoding, UpscaleOptions, upscale
-from osediff_video.job.encoder_pace import encoder_for_device
+from image_core.upscalers.interface import Upscaler
+from osediff_video import Encoding, UpscaleOptions, restore, upscale
+from osediff_video.job.encoder_pace import X264_THREADS_WITH_GPU
 from osediff_video.media.writing.encoder import plan_encoder
+from osediff_video.media.writing.segment import SegmentWriter
 from osediff_video.media.writing.tv_limits import TvLimits
+from osediff_video.types import checksum_of
 from tests.support.decoder_buffer import simulate_buffer, write_grainy
 from tests.support.media_files import info
 
@@ -58,9 +62,57 @@ def test_hevc_is_advised_beyond_level_5_1(rate, codec, is_advised):
     assert any("x265" in note for note in plan(2160, rate, codec=codec).notes) == is_advised
 
 
-def test_a_capped_x264_has_one_thread_beside_a_gpu_too():
-    job = SimpleNamespace(encoder=plan(), encoding=Encoding(tv=True))
-    assert dict(encoder_for_device(job, is_on_gpu=True).options)["threads"] == "1"
+@pytest.fixture
+def encoded(monkeypatch):
+    """Return the threads of the encoder and the checksum of each frame that a segment gets from now on."""
+    frames = []
+    write = SegmentWriter.write
+
+    def watch(writer, frame):
+        frames.append((dict(writer.plan.options)["threads"], checksum_of(frame.image)))
+        write(writer, frame)
+
+    monkeypatch.setattr(SegmentWriter, "write", watch)
+    return frames
+
+
+def pretend_gpu(monkeypatch):
+    monkeypatch.setattr(Upscaler, "is_on_gpu", True)
+
+
+@pytest.mark.integration
+def test_restore_beside_a_gpu_has_the_threads_of_upscale_and_fits_the_buffer(tmp_path, monkeypatch, encoded):
+    source = write_grainy(tmp_path / "in.y4m", (240, 320), 54, 30, rate=6)
+    settings = {"scale": 1, "crf": 3, "preset": "ultrafast", "options": {"level": "2"}}
+
+    def restore_into(name):
+        encoded.clear()
+        [item] = restore(source, tmp_path / name, model="none", settings=settings).items
+        assert simulate_buffer(item.target).least_fill > 0
+        return {threads for threads, _ in encoded}, [checksum for _, checksum in encoded]
+
+    cpu_threads, cpu_frames = restore_into("cpu")
+    pretend_gpu(monkeypatch)
+    gpu_threads, gpu_frames = restore_into("gpu")
+    encoded.clear()
+    upscale(source, model="none", scale=1, encoding=Encoding(preset="ultrafast"), target=tmp_path / "out.mp4")
+    assert cpu_threads == {"1"}
+    assert gpu_threads == {threads for threads, _ in encoded} != cpu_threads
+    assert gpu_frames == cpu_frames
+
+
+@pytest.mark.integration
+def test_a_one_thread_job_of_0_10_0_gets_more_threads_beside_a_gpu(tmp_path, monkeypatch, encoded):
+    folder = shutil.copytree(Path(__file__).parents[1] / "releases" / "0.10.0", tmp_path / "jobs")
+    pretend_gpu(monkeypatch)
+    said = []
+    arguments = {"model": "none", "scale": 2, "encoding": Encoding(tv=True), "report": said.append}
+    result = upscale(folder / "in.mkv", folder / "tv.mp4", **arguments)
+    assert (result.frames, result.resumed) == (60, 24)
+    assert result.verification.ok
+    assert {threads for threads, _ in encoded} == {X264_THREADS_WITH_GPU}
+    assert any("x264 thread" in line for line in said)
+    assert simulate_buffer(result.target).least_fill > 0
 
 
 @pytest.mark.integration
@@ -78,6 +130,13 @@ def test_grainy_1080p_fits_the_buffer(tmp_path, codec):
     source = write_grainy(tmp_path / "in.y4m", (1080, 1920), 110, 8)
     first, second = (encode(source, name, Encoding(codec, preset="superfast", tv=True)) for name in "ab")
     assert first == second and first.least_fill > 0
+
+
+@pytest.mark.slow
+def test_grainy_1080p_fits_the_buffer_beside_a_gpu(tmp_path, monkeypatch):
+    source = write_grainy(tmp_path / "in.y4m", (1080, 1920), 110, 8)
+    pretend_gpu(monkeypatch)
+    assert encode(source, "out", Encoding(preset="superfast", tv=True)).least_fill > 0
 
 
 @pytest.mark.integration
