@@ -64,6 +64,15 @@ def test_each_image_has_its_time(tmp_path, name, write, times):
         assert not wrong, "images changed places"
 
 
+@pytest.mark.parametrize("repeat", [b"\1\0\0\x80", b"\1\0\0\xc0" + bytes(20), b"\4\0\0\x40" + bytes(4)])
+def test_a_repeat_of_fraps_is_no_damage(tmp_path, repeat):
+    source = VideoSource(probe(odd_clocks.still_fraps(tmp_path / "a.avi", repeat)))
+    frames = list(source.frames())
+    assert not source.faults, str(source.faults)
+    assert [frame.pts for frame in frames] == list(range(24))
+    assert np.array_equal(frames[13].image, sample_image(5))
+
+
 def test_the_last_image_stays_as_long_as_empty_chunks_say(tmp_path):
     assert read(odd_clocks.still_capture(tmp_path / "a.avi"))[-1].duration == 5
 

@@ -74,6 +74,14 @@ def still_xvid(target: Path) -> Path:
     return write_packets(target, coded[:6] + [NOT_CODED] * 8 + coded[6:], header)
 
 
+def still_fraps(target: Path, repeat: bytes) -> Path:
+    """Write 24 frames of Fraps version 1, which is raw BGR from the bottom up; eight are this packet for a repeat."""
+    coded = [b"\1\0\0\0" + sample_image(number)[::-1, :, ::-1].tobytes() for number in range(16)]
+    write_packets(target, coded[:6] + [repeat] * 8 + coded[6:], b"", codec="ffv1")  # FFmpeg has no encoder of Fraps
+    target.write_bytes(target.read_bytes().replace(b"FFV1", b"FPS1"))
+    return target
+
+
 def still_capture(target: Path) -> Path:
     """Write a capture of 24 images, of which three in the middle and four at the end are empty chunks."""
     times = [n for n in range(20) if n not in (11, 12, 13)]
