@@ -20,6 +20,9 @@ RETRY_DELAYS_S = (0.05, 0.5, 2.0, 4.0, 8.0)
 WRONG_PATH = (errno.ENOENT, errno.EACCES, errno.EPERM, errno.EISDIR, errno.ENOTDIR, errno.ENAMETOOLONG, errno.ELOOP)
 """Errors of opening that waiting does not cure, unless the file was readable before."""
 
+WRONG_OFFSET = (errno.EINVAL, errno.EOVERFLOW)
+"""Errors of seeking or reading at an offset that no file can have. It comes from a damaged index, not from the disk."""
+
 RETRIED = Counter[Path]()
 """Number of reads of each file that succeeded only when repeated."""
 
@@ -79,7 +82,12 @@ class InputFile(io.FileIO):
                 os.dup2(reopened.fileno(), self.fileno(), inheritable=False)
             self.seek(position)
         self.is_stale = True
-        count = super().readinto(buffer)
+        try:
+            count = super().readinto(buffer)
+        except OSError as error:
+            if error.errno not in WRONG_OFFSET or position < os.fstat(self.fileno()).st_size:
+                raise
+            count = 0
         self.is_stale = False
         return count
 

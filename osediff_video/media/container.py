@@ -31,6 +31,9 @@ FAR_AHEAD = {"analyzeduration": "120000000", "probesize": "200000000"}
 LOCAL = {"protocol_whitelist": "file,crypto,data"}
 """What a playlist may refer to. It is FFmpeg's default for a file name, but a file object has no limit."""
 
+PLAYLISTS = ("hls", "dash", "concat", "imf")
+"""Formats for which FFmpeg itself opens other files."""
+
 FEEDS: dict[InputContainer, Feed] = {}
 """The files of the open containers."""
 
@@ -153,15 +156,16 @@ def readable_packets(container: InputContainer, streams: Sequence[Stream]) -> It
     while True:
         try:
             packet = next(packets, None)
-        except (av.InvalidDataError, av.EOFError, IndexError) as error:
-            # an IndexError is PyAV's when a damaged file seems to begin a new stream
+        except (av.FFmpegError, IndexError) as error:
+            if not is_damage(error, container):
+                raise MediaError(f"{name}: reading failed ({reason(error)}); is the file still there?") from error
             failures += 1
             if failures > MOST_UNREADABLE:
+                check_reads(container)
+                yield from map(build_flushing_packet, streams)
                 raise UnreadableError(f"{name}: unreadable data ({reason(error)})" + pipe_advice(Path(name))) from error
             packets = container.demux(streams)
             continue
-        except av.FFmpegError as error:
-            raise MediaError(f"{name}: reading failed ({reason(error)}); is the file still there?") from error
         except OSError as error:
             raise describe_failure(Path(name), error) from error
         finally:
@@ -169,6 +173,23 @@ def readable_packets(container: InputContainer, streams: Sequence[Stream]) -> It
         if packet is None:
             return
         yield with_true_stamps(packet, container.format.name) if packet.stream.type == "video" else packet
+
+
+def is_damage(error: Exception, container: InputContainer) -> bool:
+    """Return whether an error of the demuxer lies in the data. Where a `Feed` sees every read, all do but a timeout."""
+    # an IndexError is PyAV's when a damaged file seems to begin a new stream
+    if isinstance(error, av.InvalidDataError | av.EOFError | IndexError):
+        return True
+    return container in FEEDS and container.format.name not in PLAYLISTS and not isinstance(error, av.error.ExitError)
+
+
+def build_flushing_packet(stream: Stream) -> Packet:
+    """Return the empty packet at which a decoder gives up its delayed frames."""
+    packet = Packet()
+    packet.stream = stream
+    if stream.time_base:
+        packet.time_base = stream.time_base
+    return packet
 
 
 def refine(packet: Packet, finer: int) -> None:

@@ -8,9 +8,11 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 from fractions import Fraction
 from itertools import islice
 from pathlib import Path
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -113,6 +115,23 @@ def test_an_interrupt_is_never_lost_in_a_read(video):
                     list(islice(readable_packets(container, [container.streams.video[0]]), 50))
     finally:
         signal.signal(signal.SIGALRM, before)
+
+
+@pytest.mark.parametrize("error", [OSError(errno.EIO, "Input/output error"), KeyboardInterrupt()], ids=repr)
+def test_a_failed_or_interrupted_seek_is_no_damage(video, monkeypatch, capfd, error):
+    monkeypatch.setattr(InputFile, "seek", Mock(side_effect=error))
+    with pytest.raises(ReadError if isinstance(error, OSError) else KeyboardInterrupt):
+        read_packets(video, [])
+    assert not capfd.readouterr().err
+
+
+def test_an_offset_that_cannot_be_read_is_the_end_of_the_file():
+    """Where a file system lets any seek pass, as tmpfs does, the read fails instead."""
+    if not Path("/dev/shm").is_dir():
+        pytest.skip("needs tmpfs")
+    with tempfile.NamedTemporaryFile(dir="/dev/shm") as empty, InputFile(Path(empty.name)) as file:
+        file.seek(2**63 - 1)
+        assert file.read(100) == b""
 
 
 def test_a_playlist_may_name_only_files(tmp_path, monkeypatch):

@@ -1,0 +1,63 @@
+"""Damage to the headers or the index loses no frame that FFmpeg reads by the file's name, and never blames the disk."""
+
+from contextlib import suppress
+
+import av
+import pytest
+
+from image_core.errors import MediaError, ReadError
+from osediff_video import Encoding, VideoOptions, upscale
+from tests.support.damaged_index import CODECS, FRAMES, damage, write_intact
+from tests.support.media_files import read
+
+SEEDS = 24
+
+
+@pytest.fixture(scope="module", params=CODECS)
+def intact(request, tmp_path_factory):
+    return write_intact(tmp_path_factory.mktemp("index") / f"intact.{request.param}")
+
+
+def count_by_name(path):
+    """Return how many frames FFmpeg decodes when it opens the file itself."""
+    count = 0
+    with suppress(av.FFmpegError, IndexError), av.open(str(path), metadata_errors="ignore") as container:
+        stream = container.streams.video[0]
+        with suppress(av.FFmpegError):
+            for packet in container.demux(stream):
+                with suppress(av.FFmpegError):
+                    count += len(packet.decode())
+        count += len(stream.decode(None))
+    return count
+
+
+def count_read(path):
+    return len(read(path))
+
+
+def count_saved(path):
+    video = VideoOptions(allow_damaged=True, temporal="off")
+    return upscale(path, model="none", scale=1, video=video, encoding=Encoding(preset="ultrafast")).frames
+
+
+def compare_with_ffmpeg(intact, folder, seeds, count):
+    counts = []
+    for seed in seeds:
+        path = folder / f"{seed}{intact.suffix}"
+        path.write_bytes(damage(intact.read_bytes(), seed))
+        try:
+            counts.append(count(path))
+        except MediaError as error:
+            assert not isinstance(error, ReadError) and "still there" not in str(error), seed
+            counts.append(0)
+        assert counts[-1] >= count_by_name(path), seed
+    assert any(0 < one < FRAMES for one in counts)
+
+
+def test_reading_loses_no_frame(intact, tmp_path):
+    compare_with_ffmpeg(intact, tmp_path, range(SEEDS), count_read)
+
+
+@pytest.mark.slow
+def test_a_job_loses_no_frame(intact, tmp_path):
+    compare_with_ffmpeg(intact, tmp_path, range(300), count_saved)
