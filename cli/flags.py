@@ -45,7 +45,7 @@ def read_size(ctx: click.Context, param: click.Parameter, size: str | None) -> s
 def encoder_preset(_: click.Context, __: click.Parameter, name: str | None) -> str | None:
     """Return the name of an encoder's preset. Raises BadParameter for one of ours."""
     if name is not None:
-        from osediff_video.workflow.presets import preset_names
+        from osediff_video.resolve.presets import preset_names
 
         if name.lower() in preset_names():
             raise click.BadParameter(f"{name} is no preset of an encoder; write --preset-file {name}")

@@ -15,7 +15,7 @@ def take_defaults(ctx: click.Context, _: click.Parameter, name: str | None) -> N
     if name is None:
         return
 
-    from osediff_video.workflow.presets import read_preset
+    from osediff_video.resolve.presets import read_preset
 
     preset = read_preset(name)
     if not preset.given:
@@ -61,7 +61,7 @@ preset_option: Any = option(
 @command("list")
 def list_presets() -> None:
     """Show the presets that come with the package."""
-    from osediff_video.workflow.presets import preset_names, read_preset
+    from osediff_video.resolve.presets import preset_names, read_preset
 
     for name in preset_names():
         write(f"{name:10} {read_preset(name).summary}")
@@ -71,7 +71,7 @@ def list_presets() -> None:
 @click.argument("name", metavar="NAME|FILE")
 def show(name: str) -> None:
     """Check a preset and print it with its explanations, as a template for your own."""
-    from osediff_video.workflow.presets import preset_text, read_preset
+    from osediff_video.resolve.presets import preset_text, read_preset
 
     read_preset(name)
     for line in preset_text(name).splitlines():

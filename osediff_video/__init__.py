@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from osediff_video.job.folder import discard_unfinished, unfinished_frames
     from osediff_video.options import VideoOptions, option_specs
     from osediff_video.plan import VideoPlan
+    from osediff_video.resolve.presets import Preset, preset_names, read_preset
     from osediff_video.run import Progress, Result
     from osediff_video.sources.albums import is_album
     from osediff_video.sources.kinds import list_videos
@@ -48,7 +49,6 @@ if TYPE_CHECKING:
     from osediff_video.workflow.model_check.verdict import ModelVerdict, verify_model
     from osediff_video.workflow.models import ModelInfo, list_models, pull_model
     from osediff_video.workflow.playable import browser_clip
-    from osediff_video.workflow.presets import Preset, preset_names, read_preset
     from osediff_video.workflow.preview import Preview, preview
     from osediff_video.workflow.probe import ImagePlan, model_names, probe, read_frame
     from osediff_video.workflow.restore.batch import restore
@@ -150,7 +150,7 @@ _MODULES = {
     "ModelVerdict": "osediff_video.workflow.model_check.verdict",
     "OptionSpec": "image_core.option_spec",
     "Outcome": "osediff_video.workflow.batch.task",
-    "Preset": "osediff_video.workflow.presets",
+    "Preset": "osediff_video.resolve.presets",
     "Preview": "osediff_video.workflow.preview",
     "Progress": "osediff_video.run",
     "Requirement": "image_core.models.requirements",
@@ -179,13 +179,13 @@ _MODULES = {
     "model_names": "osediff_video.workflow.probe",
     "option_specs": "osediff_video.options",
     "output_name": "osediff_video.sources.names",
-    "preset_names": "osediff_video.workflow.presets",
+    "preset_names": "osediff_video.resolve.presets",
     "preview": "osediff_video.workflow.preview",
     "preview_frame": "osediff_video.workflow.frame_preview",
     "probe": "osediff_video.workflow.probe",
     "pull_model": "osediff_video.workflow.models",
     "read_frame": "osediff_video.workflow.probe",
-    "read_preset": "osediff_video.workflow.presets",
+    "read_preset": "osediff_video.resolve.presets",
     "restore": "osediff_video.workflow.restore.batch",
     "still": "osediff_video.workflow.still",
     "summarize": "osediff_video.workflow.summary",

@@ -10,7 +10,7 @@ UNRECORDED = {"deinterlace", "strict"}
 
 def bundled_preset(name: str | None) -> dict[str, Any] | None:
     """Return the name and the settings of a bundled preset, by the names that a manifest compares; None for none."""
-    file = files("osediff_video") / "workflow" / "preset_files" / f"{name}.toml"
+    file = files("osediff_video") / "resolve" / "preset_files" / f"{name}.toml"
     if name is None or not file.is_file():
         return None
     tables = tomllib.loads(file.read_text(encoding="utf-8"))

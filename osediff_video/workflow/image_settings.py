@@ -12,7 +12,7 @@ from image_core.models.identity import weights_digest
 from image_core.options import UpscaleOptions, with_defaults
 from image_core.upscalers.auto import AutoUpscaler
 from osediff_video.compat.made_images import former_hashes
-from osediff_video.workflow.presets import read_preset
+from osediff_video.resolve.presets import read_preset
 
 if TYPE_CHECKING:
     from image_core.upscalers.interface import Upscaler

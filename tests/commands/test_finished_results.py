@@ -16,7 +16,7 @@ from osediff_video.farm.planning import plan_job
 from osediff_video.job.finished import record_file
 from osediff_video.job.manifest import BEFORE_IT_EXISTED
 from osediff_video.options import Order
-from osediff_video.workflow import presets
+from osediff_video.resolve import presets
 from osediff_video.workflow.image_settings import settings_of
 from tests.commands.test_cli import run as command
 from tests.support.media_files import write_video
@@ -89,7 +89,7 @@ def test_the_job_of_a_released_preset_keeps_its_size(here):
 
 
 def test_work_outlasts_a_change_of_its_preset(tmp_path, monkeypatch):
-    folder = shutil.copytree(presets.SHIPPED, tmp_path / "workflow" / "preset_files")
+    folder = shutil.copytree(presets.SHIPPED, tmp_path / "resolve" / "preset_files")
     monkeypatch.setattr(presets, "SHIPPED", folder)
     monkeypatch.setattr("osediff_video.job.preset.files", lambda _: tmp_path)
     source = write_video(tmp_path / "in.mkv", [0, 40], time_base=Fraction(1, 1000), last_duration=40)

@@ -13,6 +13,7 @@ from image_core.errors import OseDiffError
 from image_core.options import Engine, Precision
 from image_core.upscalers.interface import Upscaler
 from osediff_video.media.probe import probe
+from osediff_video.resolve.presets import read_preset
 from osediff_video.run import Progress
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
@@ -21,7 +22,6 @@ from osediff_video.workflow.batch.room import check_disk
 from osediff_video.workflow.batch.runner import FILE_ERRORS, Runner, describe_failure
 from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
 from osediff_video.workflow.hours import Hours
-from osediff_video.workflow.presets import read_preset
 from osediff_video.workflow.restore import page, records
 from osediff_video.workflow.restore.choice import Choice, drop_decided
 from osediff_video.workflow.restore.earlier import FolderRecords, RestoreTask, suggest_for_photo

@@ -11,7 +11,7 @@ from image_core.models.catalogue import name_tier
 from image_core.options import UpscaleOptions
 from osediff_video.encoding import Encoding
 from osediff_video.options import VideoOptions, option_specs
-from osediff_video.workflow.presets import Preset, read_preset
+from osediff_video.resolve.presets import Preset, read_preset
 
 Options = TypeVar("Options", UpscaleOptions, VideoOptions, Encoding)
 
