@@ -87,7 +87,8 @@ def test_the_page_goes_through_the_public_door_and_only_its_command_knows_it():
     for path in sources("cli/web_ui"):
         inner = {module for module in imported_modules(path) if (module or "").startswith(("osediff_video.", "cli"))}
         inner = {module for module in inner if not module.startswith("cli.web_ui")}
-        inner -= {"cli.units", "osediff_video.quoting", "osediff_video.model_labels"}  # they only format text
+        # they only format text
+        inner -= {"cli.model_speeds", "cli.units", "osediff_video.quoting", "osediff_video.model_labels"}
         assert not inner, f"{path.relative_to(ROOT)} imports {inner}"
     for path in COMMANDS:
         assert path.name == "gui.py" or not any("web_ui" in name for name in reached_from(path)), path

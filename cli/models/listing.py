@@ -7,7 +7,18 @@ from pathlib import Path
 import click
 
 from cli.help import command
+from cli.model_speeds import describe_speed
 from cli.printing import say, write
+
+TIER_ROWS = {
+    "fast": (2, "lite-x2-small", "Long videos: another name for lite-x2-small, not for lite-x2-fast."),
+    "standard": (
+        4,
+        "lite-x2",
+        "The default: lite-x2 up to x3, lite above. On a GPU, sd21 if it is installed.",
+    ),
+}
+"""The default scale, the model whose speed is shown, and a description."""
 
 
 @command("list")
@@ -22,15 +33,18 @@ def list_models() -> None:
     infos = listed()
     for installed, title in ((True, "Installed"), (False, "To download with osediff-video models pull NAME")):
         write(title)
+        if installed:
+            write_tiers()
         for model in (one for one in infos if one.installed == installed):
             if model.name in KNOWN and not installed:  # these come last, in gigabytes
                 continue
             if model.damage:
                 write(f"{model.name}: damaged. {model.damage}")
                 continue
-            speed = "" if model.speed is None else f"speed {model.speed:g}"
+            relative = describe_speed(model.name, model.speed)
+            speed = f"speed {relative}" if relative else ""
             terms = f"{model.licence}{'; needs torch' if model.unavailable else ''}"
-            write(f"{model.name + ':':19} x{model.scale:<2g} {model.bytes / 1e6:6.1f} MB  {speed:11}  {terms}")
+            write(f"{model.name + ':':19} x{model.scale:<2g} {model.bytes / 1e6:6.1f} MB  {speed:12}  {terms}")
             write(f"    {model.description}")
         if faces.is_installed() == installed:
             terms = f"{faces.CARD['licence']}{'; needs torch' if is_small() else ''}"
@@ -42,10 +56,20 @@ def list_models() -> None:
             terms = f"{model.licence}{'; needs torch' if model.unavailable else ''}"
             write(f"{model.name + ':':19} {KNOWN[model.name].describe_size()}. {terms}")
             write(f"    {model.description}")
-    say("Speed is the frame rate on a CPU relative to realesr-general; ours are slower where they remove damage.")
+    say("Speed is that of a whole job on a CPU, relative to standard at x2.")
     say(f"Models are kept in {models_folder()}")
     if is_small():
         say(f"This installation has no torch. To add it, run {pip_install('.')} in a copy of the repository.")
+
+
+def write_tiers() -> None:
+    """Write a row for each of the manual's names, unless a model of the user's has taken it."""
+    from image_core.models.catalogue import resolve_tier
+
+    for tier, (scale, model, description) in TIER_ROWS.items():
+        if resolve_tier(tier) != tier:
+            write(f"{tier + ':':19} x{scale:<2} {'':9}  speed {describe_speed(model, None)}")
+            write(f"    {description}")
 
 
 @command()

@@ -3,17 +3,12 @@
 import re
 from typing import Any
 
+from cli.model_speeds import describe_speed
 from cli.units import size_of
 from cli.web_ui.folders import AUTOMATIC
 from cli.web_ui.wording import reworded
 from osediff_video import ModelInfo, ModelVerdict, Requirement
 from osediff_video.model_labels import label_model
-
-FRAME_S = {
-    "lite-x2-small": 0.07, "lite-x2-fast": 0.07, "lite-x2": 0.10, "lite-x2-faithful": 0.10, "lite": 0.38,
-    "lite-faithful": 0.38, "best": 0.45, "realesr-general": 0.84,
-}  # fmt: skip
-"""Of whole jobs, as in the manual's table of times. A variant has the time of the model whose networks it shares."""
 
 FACES = "faces"
 FIRST = ("lite-x2-small", "auto", "best", "sd21", "adcsr", "pisa-sr", "seedvr2", "auto-faithful")
@@ -66,7 +61,7 @@ def model_facts(model: ModelInfo) -> dict[str, Any]:
         "size": size_of(model.bytes) if model.bytes else "",
         "licence": model.licence,
         "speed": "" if model.speed is None else f"{model.speed:g}",
-        "job_speed": describe_speed(model),
+        "job_speed": "1" if model.name in AUTOMATIC.values() else describe_speed(model.name, model.speed),
         "state": name_state(model),
         "reason": model.unavailable or "",
         "is_upscaler": model.name != FACES,
@@ -86,14 +81,6 @@ def name_state(model: ModelInfo) -> str:
     if model.unavailable:
         return "unavailable"
     return "installed" if model.installed else "absent"
-
-
-def describe_speed(model: ModelInfo) -> str:
-    """Return the speed of a job relative to Standard. The catalogue gives others relative to realesr-general."""
-    if model.name in AUTOMATIC.values():
-        return "1"
-    frame_s = FRAME_S.get(model.name) or (model.speed and FRAME_S["realesr-general"] / model.speed)
-    return f"{FRAME_S['lite-x2'] / frame_s:.2g}" if frame_s else ""
 
 
 def list_needs(model: ModelInfo) -> list[dict[str, Any]]:

@@ -19,6 +19,7 @@ from osediff_video import DownloadError, ModelNotFoundError, list_models, pull_m
 from osediff_video.model_labels import label_model
 from osediff_video.workflow.model_check.verdict import locate_verdict
 from tests.support.hub_server import hash_file
+from tests.support.recorded_calls import invoke
 
 MANUAL = Path(__file__).parents[2] / "docs" / "sd21.md"
 LARGE = ("sd21", "pisa-sr", "adcsr", "seedvr2")
@@ -155,3 +156,11 @@ def test_the_face_models_are_pulled_and_checked_like_the_others(hub, monkeypatch
     pull_model("faces", lambda done, total: steps.append(done == total))
     assert steps == [False, False, True] and not verify_model("faces").problems
     assert find_row("faces")["verdict"]["passed"] and not find_row("faces")["is_upscaler"]
+
+
+def test_the_command_lists_the_manuals_names_with_the_same_speeds():
+    speeds = dict(re.findall(r"^([\w-]+): .* speed (\S+)", invoke("models", "list", code=0), re.M))
+    shown = {row["name"]: row["job_speed"] for row in list_rows(list_models())}
+    assert speeds.pop("fast") == shown["lite-x2-small"]
+    assert speeds.pop("standard") == shown["auto"]
+    assert speeds.items() <= shown.items()

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
+from cli.model_speeds import FRAME_S
 from cli.web_ui import serve
 from cli.web_ui.actions import Actions
 from cli.web_ui.folders import make_folders
-from cli.web_ui.model_rows import FRAME_S
 from cli.web_ui.planning import Planner
 from cli.web_ui.queue import Queue
 from cli.web_ui.restoring import Start
