@@ -19,7 +19,8 @@ def is_harmless(sign: str) -> bool:
 def quote_argument(argument: str) -> str:
     """Quote for a POSIX shell, as $'...' with octal bytes if a character cannot be printed."""
     if all(map(is_harmless, argument)):
-        return shlex.quote(argument)
+        has_only_apostrophes = "'" in argument and not set(argument) & set('"$`\\!')
+        return f'"{argument}"' if has_only_apostrophes else shlex.quote(argument)
     escaped = ""
     for character in argument:
         if is_harmless(character) and character not in "\\'!":

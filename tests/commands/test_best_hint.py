@@ -82,4 +82,4 @@ def test_the_report_names_best_while_a_result_lacks_it_and_earlier_results_still
     assert [item.state for item in restore("Family").items] == ["finished", "done"]
     report = restore("Family", model="best", overwrite=True).page.read_text(encoding="utf-8")
     assert report.count("Model: Best") == 2
-    assert "--model best --overwrite," not in report
+    assert "--model best --overwrite." not in report

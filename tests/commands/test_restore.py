@@ -353,6 +353,11 @@ def test_a_shell_reads_printed_names_back():
     assert subprocess.check_output(["bash", "-c", line]) == os.fsencode("/".join(names) + "/")
 
 
+@pytest.mark.skipif(os.name == "nt", reason="quotes for POSIX")
+def test_an_apostrophe_stays_readable_in_a_command():
+    assert join_arguments(["Emma's steps.mp4"]) == '"Emma\'s steps.mp4"'
+
+
 @pytest.mark.integration
 def test_messages_name_their_file_and_promise_only_what_is_known(family):
     write_photo(family / "a.jpg")

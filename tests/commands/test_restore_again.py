@@ -66,6 +66,9 @@ def test_the_report_redoes_exactly_the_result_above_its_command(family, monkeypa
     keep_both(source, "-a (2).png", model="none")
     rewrite_records(lambda record: record | {"suggestions": [["--scale 2", "a reason"]]})
     page = Restorer("out").write_page().read_text()
+    unfolded = re.sub('<details class="command">.*?</details>', "", page)
+    assert "Try “Scale: 2”" in unfolded
+    assert "<code>" not in unfolded
     before = read_files("*a*.??g")
     commands = re.findall("<code>osediff-video (restore .*?)</code>", page)
     (command,) = (html.unescape(one) for one in commands if "a (2)" in one)

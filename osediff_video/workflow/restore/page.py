@@ -32,7 +32,7 @@ from osediff_video.workflow.restore.settings import DEFAULT_MODEL, SPECS
 NAME = "restore-report.html"
 STATIC = Path(__file__).parent / "static"
 MOST_UNFOLDED = 8
-HOW_TO_REDO = "<p>A suggested command redoes one result; run it in this folder, or accept the hint in the web UI.</p>\n"
+HOW_TO_REDO = "<p>To follow a suggestion, open the file in the web UI and accept its hint, or run the command.</p>\n"
 
 
 def write_page(output: Path, others: Sequence[RestoreItem]) -> Path | None:
@@ -66,7 +66,17 @@ def format_advice(records: Sequence[Record]) -> str:
     if not any(record.model_label == standard for record in records):
         return ""
     steps = re.sub("`(.*)`", r"<code>\1</code>", escape(advise_best()))
-    return f"<p>For more detail than {standard} gives, {steps} --overwrite, or choose Best in the web UI.</p>\n"
+    advice = f"<p>For more detail than {standard} gives, choose the model Best.</p>\n"
+    return advice + fold_for_terminal(f"In a terminal, {steps} --overwrite.")
+
+
+def format_command(words: Sequence[str]) -> str:
+    return fold_for_terminal(f"Run in this folder: <code>{escape(join_arguments(words))}</code>")
+
+
+def fold_for_terminal(html: str) -> str:
+    """Return instructions for the command line folded, since users of the web UI read the report too."""
+    return f'<details class="command"><summary>Command</summary>{html}</details>\n'
 
 
 def format_others(output: Path, items: Sequence[RestoreItem]) -> Iterator[str]:
@@ -80,7 +90,7 @@ def format_others(output: Path, items: Sequence[RestoreItem]) -> Iterator[str]:
         advice = ""
         if item.needs_overwrite:
             command = convert_paths(item.redo, partial(make_relative, folder=output))
-            advice = f". To replace it: <code>{escape(join_arguments(command))}</code>"
+            advice = f". It is kept unless you replace it.{format_command(command)}"
         yield f'<li class="{item.state}">{escape(name)}: <span>{escape(reason)}</span>{advice}</li>\n'
     yield "</ul></details>\n"
 
@@ -91,11 +101,18 @@ def format_record(output: Path, record: Record) -> Iterator[str]:
     yield f"<p>{escape(record.summary)}.{model}</p>\n"
     yield from format_pair(output, record)
     for option, reason in record.suggestions:
-        command = join_arguments([*aim_at_result(record), *option.split()])
-        yield f'<p class="suggestion">{escape(reason)}. Try <code>{escape(command)}</code></p>\n'
+        yield f'<p class="suggestion">{escape(reason)}. Try {escape(name_setting(option))}.</p>\n'
+        yield format_command([*aim_at_result(record), *option.split()])
     for note in record.notes:
         yield f'<p class="note">{escape(note)}</p>\n'
     yield "</article>\n"
+
+
+def name_setting(option: str) -> str:
+    """Return a suggestion such as "--aspect 16:9" with the label of the web UI in place of its flag."""
+    flag, _, value = option.partition(" ")
+    label = next((spec.label for spec in SPECS.values() if spec.flag == flag), flag)
+    return f"“{label}: {value}”" if value else f"“{label}”"
 
 
 def format_pair(output: Path, record: Record) -> Iterator[str]:
