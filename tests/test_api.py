@@ -126,7 +126,7 @@ def test_the_library_refuses_what_the_command_refuses(tmp_path, lite):
         (ImageError, lambda: upscale_image(tmp_path / "none.png", model=lite)),
         (OutputError, lambda: upscale_image(tmp_path / "in.png", tmp_path / "in.png", model=lite, overwrite=True)),
         (OutputError, lambda: upscale_image(tmp_path / "in.png", tmp_path / "out", model=lite)),
-        (MediaError, lambda: upscale_image(np.zeros((8, 8)), model=lite)),
+        (MediaError, lambda: upscale_image(np.zeros((8, 8), float), model=lite)),
         (MediaError, lambda: upscale_frames([], model=lite)),
     ):
         with pytest.raises(error) as caught:

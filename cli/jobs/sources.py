@@ -169,8 +169,11 @@ def is_video_folder(source: Path, options: VideoOptions) -> bool:
     if not source.is_dir() or holds_images(source):
         return False
 
+    from osediff_video.api.folders import holds_clips
     from osediff_video.sources.open import open_source
 
+    if holds_clips(source):
+        return True
     try:
         open_source(source, options)
     except MediaError:

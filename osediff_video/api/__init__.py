@@ -1,7 +1,13 @@
 """Upscale a video, an image, or frames in memory: the public functions, which commands and programs call."""
 
-from image_core.upscalers.by_name import load_upscaler
+from typing import TYPE_CHECKING
+
 from osediff_video.api.image import upscale_image
 from osediff_video.api.video import upscale, upscale_frames
+
+if TYPE_CHECKING:  # which keeps its typed arguments
+    from image_core.upscalers.by_name import load_upscaler
+else:
+    from osediff_video.api.loading import load_with_note as load_upscaler
 
 __all__ = ["load_upscaler", "upscale", "upscale_frames", "upscale_image"]

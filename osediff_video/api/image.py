@@ -4,7 +4,9 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from os import PathLike
 from pathlib import Path
-from typing import TYPE_CHECKING, overload
+from typing import overload
+
+from PIL import Image
 
 from image_core.arguments import AnyPath, check_arguments
 from image_core.images import ImageArray, factor_between
@@ -12,22 +14,19 @@ from image_core.options import AsPublished, Engine, Precision, UpscaleOptions
 from image_core.remarks import add_prefix
 from image_core.upscalers.interface import Upscaler
 from osediff_video.api.errors import naming_arguments
-from osediff_video.api.loading import Backend, as_path, complete_options, load_for_job
+from osediff_video.api.loading import Backend, as_path, complete_options, load_for_job, note_default_scale
 from osediff_video.chain import list_image_stages
+from osediff_video.images.held import Held, give_image, take_image
+from osediff_video.images.image_file import ImageFile, read_image
 from osediff_video.output_format import output_size
-from osediff_video.sources.arrays import ArraySource
 from osediff_video.sources.names import resolved_label
 from osediff_video.stage import Stage, checked_stages
 from osediff_video.target import check_image_target, default_image_target
-from osediff_video.warmup import filter_image
-
-if TYPE_CHECKING:
-    from osediff_video.images.image_file import ImageFile
 
 
 @overload
 def upscale_image(
-    source: ImageArray,
+    source: Held,
     *,
     model: AnyPath | Upscaler = ...,
     scale: float | None = ...,
@@ -39,7 +38,7 @@ def upscale_image(
     as_published: AsPublished | None = ...,
     report: Callable[[str], None] | None = ...,
     stages: Sequence[Stage] = ...,
-) -> ImageArray: ...
+) -> Held: ...
 @overload
 def upscale_image(
     source: AnyPath,
@@ -62,7 +61,7 @@ def upscale_image(
 @check_arguments
 @naming_arguments(strict="strict=True")
 def upscale_image(
-    source: ImageArray | AnyPath,
+    source: ImageArray | Image.Image | AnyPath,
     target: AnyPath | None = None,
     *,
     model: AnyPath | Upscaler = "auto",
@@ -78,10 +77,11 @@ def upscale_image(
     report: Callable[[str], None] | None = None,
     stages: Sequence[Stage] = (),
     strict: bool = False,
-) -> ImageArray | Path:
-    """Upscale one image: an array gives an array, a file gives a file.
+) -> ImageArray | Image.Image | Path:
+    """Upscale one image: an array gives an array, a PIL image a PIL image, a file a file.
 
-    source: (H, W, 3) RGB of uint8 or uint16, or the path of an image.
+    source: the path of an image, a PIL image, or an array of uint8 or uint16: (H, W) grey, (H, W, 2) grey and alpha,
+        (H, W, 3) RGB or (H, W, 4) RGBA.
     target: path of the result, for a source that is a file; None is NAME_x4.png beside it.
     model: as in `upscale`.
     scale: as in `upscale`.
@@ -97,17 +97,18 @@ def upscale_image(
     stages: as in `upscale`; they get the image as a video of one frame.
     strict: refuse a file of which something would be lost.
 
-    Returns an array of the same type, (H * scale, W * scale, 3) or of `size`, or the path of the file that was written.
+    Returns an image with the channels and the type of the source, or the path of the file that was written.
+    A PIL image with a palette, or in CMYK, comes back as RGB or RGBA.
     Alpha, ICC profile, metadata and 16 bits are kept where the target can hold them.
     Raises TypeError or ValueError for a wrong argument, and an `OseDiffError` for everything that the command refuses.
     """
-    # not at the top: videos do not need the image formats
-    from osediff_video.images.grey import keep_grey
-    from osediff_video.images.image_file import read_image
-    from osediff_video.images.restore import check_nothing_is_lost, check_size_fits, restore_color
+    # not at the top: videos do not need these
+    from osediff_video.images.restore import check_nothing_is_lost, check_size_fits, restore_file
     from osediff_video.job.place_image import place_image
 
     settings = complete_options(model, scale, options)
+    if scale is None and size is None:
+        note_default_scale(model, options, report)
     stages = checked_stages(stages)
     size = None if size is None else str(size)
     load = partial(load_for_job, model, settings, None, backend=Backend(device, precision, engine), report=report)
@@ -119,21 +120,17 @@ def upscale_image(
             raise ValueError("size: as_published goes by scale, a whole number, as the published code does")
     if not isinstance(source, str | PathLike):
         if target is not None:
-            raise TypeError("target: an array is returned, not written; leave target out, or give a path as source")
-        image = ArraySource([source]).first
-        if as_published is not None:
-            upscaler = load(None, as_published=True)
-            from image_core.upscalers.as_published import upscale_as_published  # imports torch
-
-            return upscale_as_published(upscaler, image, as_published)
-        shape = output_size(image.shape[0], image.shape[1], settings.scale, size)
-        upscaler = load(factor_between(image.shape, shape), any_factor=bool(size))
-        image, notes = restore_color(image, settings.restore_color, force=settings.force_color)
-        for note in notes:
-            upscaler.report(f"note: {note}")
-        return keep_grey(
-            image, filter_image(image, upscaler([image], shape)[0], [*list_image_stages(upscaler), *stages])
-        )
+            raise TypeError("target: an image in memory is returned, not written; leave target out, or pass a file")
+        file = take_image(source, "source")
+        shape = output_size(file.image.shape[0], file.image.shape[1], settings.scale, size)
+        factor = factor_between(file.image.shape, shape)
+        upscaler = load(factor, any_factor=bool(size), as_published=as_published is not None)
+        stages = [*list_image_stages(upscaler), *stages]
+        result, notes = restore_file(upscaler, file, "source", shape, as_published, record=False, stages=stages)
+        tell = report or upscaler.report
+        for note in (*file.notes, *notes):
+            tell(add_prefix("note: ", note))
+        return give_image(result, source)
     origin = as_path(source, "source")
     output = (
         default_image_target(origin, resolved_label(origin, size or f"x{settings.scale:g}"))
@@ -158,14 +155,14 @@ def upscale_image(
 
 def make_image_file(
     upscaler: Upscaler,
-    file: "ImageFile",
+    file: ImageFile,
     source: Path,
     target: Path,
     size: tuple[int, int],
     as_published: AsPublished | None,
     record: bool,
     stages: Sequence[Stage] = (),
-) -> tuple["ImageFile", list[str]]:
+) -> tuple[ImageFile, list[str]]:
     """Return the upscaled image as the target can hold it, and notes on what it lacks. Raises as `restore_file`."""
     from osediff_video.images.restore import restore_file
 

@@ -1,7 +1,9 @@
 """Complete the arguments of a public function, check its job, and load its model."""
 
+import logging
 from collections.abc import Callable
 from dataclasses import replace
+from functools import wraps
 from os import PathLike
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -40,6 +42,34 @@ def complete_options(model: AnyPath | Upscaler, scale: float | None, options: Up
     if scale is None:
         return given if options is not None else replace(given, scale=advised_scale(str(model)))
     return replace(given, scale=float(scale))
+
+
+def has_default_scale(options: UpscaleOptions) -> bool:
+    """Return whether nobody has set the scale. A 4 that was set is another object than the default."""
+    return options.scale is UpscaleOptions.scale
+
+
+def note_default_scale(
+    model: AnyPath | Upscaler, options: UpscaleOptions | None, report: Callable[[str], None] | None
+) -> None:
+    """Report where the default scale of `options` overrides the model's. Without `report`, the note is logged."""
+    if options is None or isinstance(model, Upscaler) or not has_default_scale(options):
+        return
+    if (advised := advised_scale(str(model))) != options.scale:
+        tell = report or logging.getLogger("osediff_video").warning
+        tell(
+            f"note: {model} is an x{advised:g} model, but UpscaleOptions sets the scale to {options.scale:g} by "
+            f"default; pass UpscaleOptions(scale={advised:g}) for the model's own"
+        )
+
+
+@wraps(load_upscaler, assigned=("__name__", "__doc__", "__annotations__"))  # with its own path, it can be pickled
+def load_with_note(model: AnyPath = "auto", options: UpscaleOptions | None = None, **named: Any) -> Upscaler:
+    """Be the public `load_upscaler`. The package's own calls also load with a scale that nobody will use."""
+    upscaler = load_upscaler(model, options, **named)
+    if not named.get("any_factor"):
+        note_default_scale(model, options, named.get("report"))
+    return upscaler
 
 
 def load_for_job(

@@ -9,13 +9,15 @@ from functools import partial
 from pathlib import Path
 
 from image_core.arguments import AnyPath, check_arguments
-from image_core.images import ImageArray
 from image_core.options import Engine, Precision, UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import Upscaler
 from osediff_video.api.errors import naming_arguments
-from osediff_video.api.loading import Backend, as_path, complete_options, load_for_job
+from osediff_video.api.folders import refuse_clips
+from osediff_video.api.loading import Backend, as_path, complete_options, load_for_job, note_default_scale
+from osediff_video.api.presets import Arguments, apply_preset
 from osediff_video.encoding import Encoding
+from osediff_video.images.held import Held
 from osediff_video.job.begin import plan_run
 from osediff_video.job.edits import keep_edits
 from osediff_video.job.resume import choose_job_model, report_clips, resumed_backend
@@ -58,17 +60,19 @@ def upscale(
     report: Callable[[str], None] | None = None,
     stages: Sequence[Stage] = (),
     size: str | int | None = None,
+    preset: AnyPath | None = None,
 ) -> Result:
     """Upscale a video or an image sequence and keep every frame, timestamp and stream.
 
-    source: a video, an image sequence, or "-" for standard input; never changed.
+    source: a video, an image sequence, or "-" for standard input; never changed. For a folder of videos, see
+        `restore` and `list_videos`.
     target: a video, an image sequence, or "-" for standard output; None is beside the source, such as in_x4.mp4.
     model: a name, a bundle folder, a community weights file, or a loaded `Upscaler` with its options.
     scale: output size / input size, 1 to 8; None is that of `options`, or the model's: 4 for auto, 2 for lite-x2.
     overwrite: replace an existing target. An edited result is moved aside; without `target`, so is an unknown file.
     progress: called after every frame, and within a clip of a model that reads clips. An exception that it raises
         cancels the job and keeps the finished segments.
-    options: settings for each image. Their scale is 4 unless set, whatever the model.
+    options: settings for each image. Their scale is 4 unless set; a note says so where the model has another.
     video: input and temporal settings.
     encoding: settings of the encoder.
     device: "auto", "cpu", "cuda", "cuda:1", "mps" or "xpu".
@@ -82,6 +86,7 @@ def upscale(
     report: called with messages about the model and memory fallbacks.
     stages: filters of your own, which follow the model in this order.
     size: "auto", "1080p", "4k", a short side in pixels, or WIDTHxHEIGHT, in place of the scale.
+    preset: a name such as "vhs", or a TOML file. It gives the model and every setting that is left at its default.
 
     Returns what was written and how it compares with the source. Interrupted at any moment, the same call resumes.
     Raises TypeError or ValueError for a wrong argument, and an `OseDiffError` for everything that the command refuses.
@@ -90,12 +95,17 @@ def upscale(
     encoding = encoding or Encoding()
     video = video if scale is None else replace(video, auto_size=False)
     video = video if size is None else replace(video, size=size)
+    if preset is not None:
+        model, options, video, encoding = apply_preset(preset, Arguments(model, options, video, encoding), scale)
+    elif scale is None and not video.effective_size:
+        note_default_scale(model, options, report)
     settings = complete_options(model, scale, options)
     origin = as_path(source, "source")
     label = video.size or f"x{settings.scale:g}"
     output = (
         default_target(origin, resolved_label(origin, label, video)) if target is None else as_path(target, "target")
     )
+    refuse_clips(origin, output)
     order = Order(origin, output, settings.scale, encoding, video, overwrite, restart, checked_stages(stages))
     plan, finished = plan_run(order)
     backend = Backend(device, precision, engine)
@@ -120,7 +130,7 @@ def upscale(
 @check_arguments
 @naming_arguments()
 def upscale_frames(
-    frames: Iterable[ImageArray],
+    frames: Iterable[Held],
     *,
     model: AnyPath | Upscaler = "auto",
     scale: float | None = None,
@@ -133,10 +143,10 @@ def upscale_frames(
     report: Callable[[str], None] | None = None,
     stages: Sequence[Stage] = (),
     size: str | int | None = None,
-) -> Generator[ImageArray, None, None]:
+) -> Generator[Held, None, None]:
     """Upscale frames as they arrive, with temporal consistency; memory does not depend on their number.
 
-    frames: (H, W, 3) RGB of uint8 or uint16, all of one size and type. Each is copied, so a buffer may be reused.
+    frames: images as in `upscale_image`, all of one size and type. Each is copied, so a buffer may be reused.
         All but the first are read in another thread, so that a source that waits does not hold up finished frames;
         open SQLite with `check_same_thread=False`.
     model: as in `upscale`.
@@ -151,13 +161,15 @@ def upscale_frames(
     stages: as in `upscale`.
     size: as in `upscale`.
 
-    Yields one array for each frame, in order, (H * scale, W * scale, 3), of the same type. About 25 frames are read
+    Yields one image for each frame, in order, of the same kind and type as the first. About 25 frames are read
     before the first result, and more for film repair or interpolation. `close()` stops the work.
     Raises TypeError or ValueError for a wrong argument, MediaError for a frame that is not like the first.
     """
     video = video or VideoOptions()
     video = video if size is None else replace(video, size=size)
     settings = complete_options(model, scale, options)
+    if scale is None and not video.size:
+        note_default_scale(model, options, report)
     if video.deinterlace not in ("auto", "off"):
         warnings.warn("deinterlace has no effect on frames in memory; pass the file to upscale", stacklevel=2)
     if not 0 < fps <= MAX_FPS:
@@ -179,10 +191,10 @@ def upscale_frames(
     report_clips(plan, upscaler)
     pipeline = build_pipeline(plan, upscaler)
 
-    def results() -> Generator[ImageArray, None, None]:
+    def results() -> Generator[Held, None, None]:
         workers = upscaler.scheduler.running(height, width)
         with naming_arguments(), workers, closing(pipeline.frames()) as numbered:
             for _, frame in numbered:
-                yield rgb_of(frame)
+                yield arrays.give_frame(rgb_of(frame), frame.alpha)
 
     return results()

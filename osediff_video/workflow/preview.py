@@ -13,6 +13,7 @@ from image_core.arguments import AnyPath, check_arguments
 from image_core.images import ImageArray, resize_bicubic
 from image_core.options import Precision, UpscaleOptions
 from image_core.upscalers.interface import Upscaler
+from osediff_video.api.folders import refuse_clips
 from osediff_video.api.loading import Backend, as_path, complete_options, load_for_job
 from osediff_video.chain import list_image_stages
 from osediff_video.encoding import Encoding
@@ -104,6 +105,7 @@ def preview(
     Raises an `OseDiffError` for everything that `upscale` refuses.
     """
     origin, output = as_path(source, "source"), as_path(folder, "folder")
+    refuse_clips(origin)
     video = video or VideoOptions()
     is_image = is_single_image(origin)
     settings = complete_options(model, None, None if isinstance(model, Upscaler) else options)

@@ -12,6 +12,7 @@ from image_core.errors import MediaError
 from image_core.images import ImageArray, factor_between, resize_bicubic, to_eight_bit
 from image_core.models.catalogue import usable_names
 from image_core.options import UpscaleOptions
+from osediff_video.api.folders import refuse_clips
 from osediff_video.api.loading import as_path, complete_options
 from osediff_video.encoding import Encoding
 from osediff_video.images.conversion import flatten_picture
@@ -95,6 +96,7 @@ def probe(
     video = replace(video, size=size or video.size)
     options = complete_options(model, scale or None, options)
     output = None if target is None else as_path(target, "target")
+    refuse_clips(origin, output)
     plan: VideoPlan | ImagePlan
     if is_single_image(origin):
         plan = plan_single_image(origin, output, options.scale, video, overwrite)
