@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.grids import choose_pairwise
+from tests.support.grids import choose_pairwise, choose_sample
 
 QUICK = "not gpu and not weights and not integration and not slow and not browser"
 OTHER_SUITES = ("gpu", "weights", "integration", "slow", "browser", "smoke")
@@ -37,7 +37,7 @@ def pytest_collection_modifyitems(items):
         keep_cases(grid, choose_pairwise([item.callspec.params for item in grid]))
     for grid in group_cases([item for item in items if not item.get_closest_marker("slow")], "sample"):
         [count] = grid[0].get_closest_marker("sample").args
-        keep_cases(grid, {len(grid) * number // count for number in range(count)})
+        keep_cases(grid, choose_sample([item.callspec.params for item in grid], count))
 
 
 def group_cases(items, marker):
