@@ -189,6 +189,14 @@ def test_a_folder_of_clips_is_no_image_sequence(images, clips):
             call("Family")
 
 
+def test_the_folder_of_a_dvd_keeps_its_own_advice():
+    Path("VIDEO_TS").mkdir()
+    for name in ("VIDEO_TS.IFO", "VTS_01_1.VOB"):
+        Path("VIDEO_TS", name).write_bytes(b"\0")
+    with pytest.raises(MediaError, match="DVD"):
+        upscale("VIDEO_TS", "out.mp4")
+
+
 @pytest.mark.integration
 @pytest.mark.parametrize(("images", "clips"), [([RGB] * 3, 1), ([RGB, 255 - RGB], 0)])
 def test_frames_beside_a_video_are_still_a_sequence(images, clips):

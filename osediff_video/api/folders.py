@@ -3,6 +3,7 @@
 from pathlib import Path
 
 from image_core.errors import MediaError
+from osediff_video.disc import refuse_disc
 from osediff_video.job.finished import is_made_of
 from osediff_video.sources.albums import is_album
 from osediff_video.sources.folder import is_visible_image
@@ -22,7 +23,8 @@ def holds_clips(folder: Path, target: Path | None = None) -> bool:
 
 
 def refuse_clips(source: Path, target: Path | None = None) -> None:
-    """Raise MediaError for a folder of clips."""
+    """Raise MediaError for a folder of clips; a disc's gets its own advice."""
+    refuse_disc(source)
     if source.is_dir() and holds_clips(source, target):
         raise MediaError(
             f"{source}: is a folder of videos, not an image sequence; pass each path of list_videos(folder), or call "

@@ -65,7 +65,7 @@ def note_default_scale(
 
 @wraps(load_upscaler, assigned=("__name__", "__doc__", "__annotations__"))  # with its own path, it can be pickled
 def load_with_note(model: AnyPath = "auto", options: UpscaleOptions | None = None, **named: Any) -> Upscaler:
-    """Be the public `load_upscaler`. The package's own calls also load with a scale that nobody will use."""
+    """Add the note to the public `load_upscaler` only: the package also loads models with an unused scale."""
     upscaler = load_upscaler(model, options, **named)
     if not named.get("any_factor"):
         note_default_scale(model, options, named.get("report"))

@@ -1,5 +1,6 @@
 """Take an image as a program holds it, an array of one to four channels or a PIL image, and return it in kind."""
 
+from dataclasses import replace
 from typing import Any, TypeVar, cast
 
 import numpy as np
@@ -36,7 +37,7 @@ def take_pil_image(held: Image.Image, name: str) -> ImageFile:
         raise MediaError(f"{name}: has no pixels")
     decoded = decode_pixels(held.copy(), b"", None, [])  # a copy has no format, so no file's bytes are asked for
     pixels = copy_channels(np.atleast_3d(decoded.color), decoded.alpha)
-    return ImageFile(pixels.image, pixels.alpha, decoded.icc, is_grey=pixels.is_grey, notes=tuple(decoded.notes))
+    return replace(pixels, icc=decoded.icc, notes=tuple(decoded.notes))
 
 
 def copy_channels(color: NDArray[Any], alpha: NDArray[Any] | None) -> ImageFile:

@@ -1,1 +1,1 @@
-"""Check a job once, before its model is loaded. Every command, the web UI and the API call `resolve_job`."""
+"""Read presets, and check a job once before its model is loaded: every front end calls `resolve_job`."""

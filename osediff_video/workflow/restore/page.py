@@ -43,7 +43,7 @@ def write_page(output: Path, others: Sequence[RestoreItem]) -> Path | None:
         return None
     count = "1 file" if len(records) == 1 else f"{len(records)} files"
     advice = format_advice(records)
-    if any(record.suggestions for record in records) or any(item.needs_overwrite for item in others):
+    if any(record.suggestions for record in records):
         advice = HOW_TO_REDO + advice
     head = (STATIC / "head.html").read_text(encoding="utf-8")
     try:
