@@ -67,6 +67,6 @@ def reset_windows_acl(folder: Path) -> None:
     if not IS_WINDOWS:
         return
     icacls = Path(os.environ.get("SYSTEMROOT", r"C:\Windows"), "System32", "icacls.exe")
-    command = [icacls, folder.absolute(), "/reset", "/T", "/C", "/L"]
+    command: list[Path | str] = [icacls, folder.absolute(), "/reset", "/T", "/C", "/L"]
     with suppress(OSError):
         subprocess.run(command, capture_output=True, check=False, creationflags=NO_WINDOW)

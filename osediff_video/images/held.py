@@ -47,7 +47,7 @@ def copy_channels(color: NDArray[Any], alpha: NDArray[Any] | None) -> ImageFile:
     return ImageFile(cast(ImageArray, image), plane, is_grey=color.shape[2] == 1)
 
 
-def give_image(result: ImageFile, like: Held) -> Held:
+def give_image(result: ImageFile, like: ImageArray | Image.Image) -> ImageArray | Image.Image:
     """Return a result as the kind of object that its source was. A PIL image keeps its colour profile and EXIF."""
     pixels = pixels_of(result)
     if pixels.shape[2] == 1 and (isinstance(like, Image.Image) or like.ndim == 2):

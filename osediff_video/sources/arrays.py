@@ -4,7 +4,7 @@ import math
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from fractions import Fraction
-from typing import Generic
+from typing import Generic, cast
 
 import numpy as np
 
@@ -28,7 +28,8 @@ class ArraySource(Generic[Held]):
 
     def __init__(self, arrays: Iterable[Held], fps: Fraction = Fraction(25)) -> None:
         """Take the first array to learn size and depth. Raises MediaError when there is none, or it is no image."""
-        self.arrays, self.faults = iter(arrays), Faults()
+        self.arrays: Iterator[Held] = iter(arrays)
+        self.faults = Faults()
         first = next(self.arrays, None)
         if first is None:
             raise MediaError("there is no frame to upscale; expected at least one array or PIL image")
@@ -66,7 +67,7 @@ class ArraySource(Generic[Held]):
 
     def give_frame(self, image: ImageArray, alpha: Plane | None) -> Held:
         """Return a result as the kind of object that the first frame was."""
-        return give_image(replace(self.first, image=image, alpha=alpha), self.like)
+        return cast(Held, give_image(replace(self.first, image=image, alpha=alpha), self.like))
 
 
 def describe_layout(taken: ImageFile) -> str:
