@@ -13,7 +13,8 @@ from image_core.errors import RecipeError
 from tests.support.pairs import draw_picture, reduce_picture, save_picture, to_bytes, write_pairs
 from tests.support.tiny_compact import write_clip
 from train.data.material import open_material
-from train.data.tuning.alignment import measure_alignment
+from train.data.tuning.excerpts import read_excerpt
+from train.data.tuning.registration import register_frames
 from train.data.tuning.sources import open_sources
 from train.finetune.holdout import choose_held_out_frames, count_held_out_images
 from train.settings.data import DataConfig
@@ -24,8 +25,23 @@ def describe(folder, **more):
     return DataConfig(**{"folder": str(folder / "high"), "low": str(folder / "low"), "holdout": 0, **more})
 
 
-def zoom(picture):
-    return cv2.resize(picture[4:-4, 5:-5], picture.shape[1::-1])
+def resize(picture, size, box=None):
+    """Return the part `box` of a picture, at a width and height."""
+    return np.asarray(Image.fromarray(to_bytes(picture)).resize(size, Image.Resampling.BICUBIC, box))
+
+
+def measure_shift(excerpt):
+    """Return the largest shift between a pair's quarters, in pixels of the source."""
+    low = excerpt.low[0, ..., 1].astype(np.float32)
+    high = cv2.resize(excerpt.high[0, ..., 1].astype(np.float32), low.shape[::-1], interpolation=cv2.INTER_AREA)
+    quarters = [
+        [part for half in np.array_split(plane, 2) for part in np.array_split(half, 2, 1)] for plane in (high, low)
+    ]
+    shifts = []
+    for truth, source in zip(*quarters, strict=True):
+        slopes = np.stack([slope.ravel() for slope in np.gradient(truth)], 1)
+        shifts.append(np.linalg.lstsq(slopes, (source - truth).ravel())[0])
+    return np.abs(shifts).max()
 
 
 @pytest.mark.parametrize("scale", [1, 2, 4])
@@ -61,13 +77,73 @@ def test_names_match_whatever_their_endings_case_and_exif_rotation(tmp_path, cap
 
 
 @pytest.mark.parametrize(
+    ("good", "source"),
+    [("{}", "{}x2"), ("{}", "X2/{}x2m"), ("{}_HR", "{}_LR"), ("a_{}_gt", "a_{}"), ("{} (Blu-ray)", "{} (DVD)")],
+)
+def test_names_may_carry_a_suffix(tmp_path, caplog, good, source):
+    for number in (1, 10, 11):
+        save_picture(tmp_path / f"high/{good.format(number)}.png", draw_picture(number))
+        save_picture(tmp_path / f"low/{source.format(number)}.png", reduce_picture(draw_picture(number)))
+    assert len(open_sources(describe(tmp_path)).training) == 3
+    assert not caplog.messages
+
+
+@pytest.mark.parametrize(
+    ("size", "box", "scale"),
+    [
+        ((80, 64), None, 4),  # rounded down
+        ((81, 65), None, 4),
+        ((80, 64), (0, 0, 320, 256), 4),  # the remainder is cropped
+        ((143, 115), None, 2),
+        ((120, 114), None, 2),  # pixels that are not square
+        ((72, 58), None, 4),
+        ((300, 240), None, 1),
+        ((150, 120), (7.3, 2.6, 318.1, 251.9), 2),
+        ((120, 100), (40, 5, 290, 215), 2),
+    ],
+)
+def test_the_good_file_is_put_onto_the_grid_of_its_source(tmp_path, size, box, scale):
+    picture = draw_picture(1, 259, 323)
+    save_picture(tmp_path / "high/a.png", picture)
+    save_picture(tmp_path / "low/a.png", resize(picture, size, box) / 255)
+    material = open_sources(describe(tmp_path))
+    excerpt = read_excerpt(material.training[0], 0, 1, scale)
+    assert material.scale == scale
+    assert excerpt.low.shape[1:3] == size[::-1] == excerpt.get_size(scale)
+    assert measure_shift(excerpt) < 0.05
+
+
+@pytest.mark.parametrize("side", ["high", "low", "over the picture"])
+@pytest.mark.parametrize("tone", [0, 255])
+def test_a_border_that_only_one_file_has_is_left_out(side, tone):
+    picture = 0.25 + draw_picture(2, 192, 256) / 2
+    files = {"high": to_bytes(picture), "low": resize(picture, (128, 96)).copy()}
+    if side in files:
+        files[side] = np.pad(files[side], ((14, 14), (0, 0), (0, 0)), constant_values=tone)
+    else:
+        files["low"][:, :5] = tone
+    registration = register_frames([(files["high"], files["low"])])
+    high, low = registration.resample_truth(files["high"], 2), registration.crop_source(files["low"])
+    assert low.size > 0.9 * 128 * 96 * 3
+    assert np.abs(cv2.resize(high, low.shape[1::-1], interpolation=cv2.INTER_AREA) - np.int16(low)).max() < 8
+
+
+def test_a_resampled_image_keeps_its_16_bits():
+    picture = 3000 + 200 * draw_picture(0, 150, 200)
+    low = cv2.resize(picture, (80, 60), interpolation=cv2.INTER_AREA)
+    high, low = (np.rint(image).astype(np.uint16) for image in (picture, low))
+    truth = register_frames([(high, low)]).resample_truth(high, 2)
+    assert np.abs(cv2.resize(truth, (80, 60), interpolation=cv2.INTER_AREA) - np.int32(low)).mean() < 2
+
+
+@pytest.mark.parametrize(
     ("spoil", "cause"),
     [
-        (lambda picture: reduce_picture(np.roll(picture, 4, 1)), r"shifted.*2\.0 pixels right"),
-        (lambda picture: reduce_picture(np.roll(picture, -1, 0)), r"shifted.*0\.5 up"),
-        (lambda picture: reduce_picture(picture[:, 8:]), "60x48.*cropped"),
-        (lambda picture: reduce_picture(zoom(picture)), "cropped|shifted"),
         (lambda picture: reduce_picture(np.rot90(picture).copy()), "rotated"),
+        (lambda picture: reduce_picture(np.fliplr(picture).copy()), "mirrored"),
+        (lambda picture: reduce_picture(0 * picture), "blank"),
+        (lambda picture: reduce_picture(picture, 6), "at most 4.5"),
+        (lambda picture: reduce_picture(picture, 1), "most pairs are for x2"),
         (lambda _: reduce_picture(draw_picture(99)), "another picture"),
         (None, "no partner"),
     ],
@@ -85,43 +161,125 @@ def test_a_bad_pair_is_named_and_left_out(tmp_path, caplog, spoil, cause):
 
 
 @pytest.mark.parametrize("seed", range(6))
-def test_noise_blur_and_other_tones_are_no_misalignment(seed):
+def test_an_exact_pair_stays_untouched_despite_noise_blur_and_other_tones(seed):
     rng = np.random.default_rng(seed)
     picture = draw_picture(seed, 192, 256)
     low = reduce_picture(cv2.GaussianBlur(picture, (0, 0), rng.uniform(0.3, 2))) ** rng.uniform(0.6, 1.6)
     low = rng.uniform(0.5, 1) * low + rng.normal(0, 0.06, low.shape)
-    alignment = measure_alignment(to_bytes(picture), to_bytes(low.clip(0, 1)))
-    assert alignment.is_related
-    assert max(map(abs, alignment.shift)) < 0.2
-    assert not alignment.displaced
+    high = to_bytes(picture)
+    assert np.array_equal(register_frames([(high, to_bytes(low.clip(0, 1)))]).resample_truth(high, 2), high)
+
+
+def test_other_tones_get_a_note(tmp_path, caplog):
+    _, low = write_pairs(tmp_path)
+    save_picture(low / "1.png", reduce_picture(draw_picture(1)) ** 1.2)
+    assert len(open_sources(describe(tmp_path)).training) == 4
+    (message,) = caplog.messages
+    assert re.search(r"1 of 4 .*other tones.*1\.png", message)
+
+
+def test_the_limit_on_bad_pairs_is_a_share_unless_it_is_given(tmp_path, caplog):
+    _, low = write_pairs(tmp_path, count=50)
+    for number in range(21):
+        (low / f"{number}.png").unlink()
+    assert len(open_sources(describe(tmp_path)).training) == 29
+    assert len(caplog.messages) == 21
+    with pytest.raises(RecipeError, match="most_bad is 20"):
+        open_sources(describe(tmp_path, most_bad=20))
+    for number in range(21, 30):
+        (low / f"{number}.png").unlink()
+    with pytest.raises(RecipeError, match="30 of 50 pairs"):
+        open_sources(describe(tmp_path))
+    assert len(open_sources(describe(tmp_path, most_bad=30)).training) == 20
+
+
+def test_most_pairs_of_a_large_set_are_registered_when_they_are_read(tmp_path, caplog, monkeypatch):
+    monkeypatch.setattr("train.data.tuning.pairing.CHECKED_PIXELS", 1)
+    for number in range(6):
+        save_picture(tmp_path / f"high/{number}.png", draw_picture(number))
+        save_picture(tmp_path / f"low/{number}.png", resize(draw_picture(number), (60, 46), (3, 1, 127, 95)) / 255)
+    unchecked = [source for source in open_sources(describe(tmp_path)).training if source.registration is None]
+    assert len(unchecked) == 5
+    assert measure_shift(read_excerpt(unchecked[0], 0, 1, 2)) < 0.05
+    save_picture(unchecked[0].low, reduce_picture(draw_picture(99)))
+    samples = open_material(describe(tmp_path, crop_px=64), 0, 6, "finetune")
+    caplog.clear()
+    assert all(samples[number].high.shape[-1] == 64 for number in range(6))
+    (message,) = caplog.messages
+    assert f"{unchecked[0].low.name}: shows another picture" in message
 
 
 def test_what_spoils_most_pairs_ends_the_run_with_its_cause(tmp_path):
     high, low = write_pairs(tmp_path)
     with pytest.raises(RecipeError, match="swapped"):
         open_sources(DataConfig(str(low), low=str(high)))
-    save_picture(low / "0.png", reduce_picture(draw_picture(0), 4))
-    with pytest.raises(RecipeError, match=r"mixed scales: 1 at x4, such as 0\.png, and 3 at x2"):
-        open_sources(describe(tmp_path))
     for number in range(4):
-        save_picture(low / f"{number}.png", reduce_picture(np.roll(draw_picture(number), 6, 0)))
-    with pytest.raises(RecipeError, match=r"4 of 4 pairs.*shifted"):
+        save_picture(low / f"{number}.png", reduce_picture(draw_picture(number + 1)))
+    with pytest.raises(RecipeError, match=r"4 of 4 pairs.*another picture"):
         open_sources(describe(tmp_path))
     with pytest.raises(RecipeError, match=r"data\.low.*finetune"):
         load_recipe(SHIPPED / "lite-x2-fast.toml", (f"data.low='{low}'",))
 
 
-@pytest.mark.parametrize(("first", "count", "cause"), [(0, 20, None), (1, 20, "out of step"), (0, 12, "12 frames")])
-def test_videos_must_have_the_same_frames(tmp_path, first, count, cause):
-    frames = [np.roll(draw_picture(0), 2 * number, 1) for number in range(21)]
-    high = write_clip(tmp_path / "good.mkv", [to_bytes(frame) for frame in frames[:20]])
-    sources = [to_bytes(reduce_picture(frame)) for frame in frames[first : first + count]]
-    low = write_clip(tmp_path / "poor.mp4", sources, codec="libx264", rate=25)
+def film_frame(number):
+    """Return a frame of scenes that pan in different directions."""
+    scene = number // 20
+    return np.roll(draw_picture(scene), 2 * number * (-1) ** (scene // 2), scene % 2)
+
+
+def write_videos(folder, numbers, rate=25, change=lambda frame: resize(frame, (60, 48), (3, 1, 126, 94))):
+    """Write 80 good frames, and a source of those with the given numbers."""
+    high = write_clip(folder / "good.mkv", [to_bytes(film_frame(number)) for number in range(20, 100)], rate=25)
+    sources = [change(film_frame(20 + number)) for number in numbers]
+    low = write_clip(folder / "poor.mp4", sources, codec="libx264", rate=rate)
+    return DataConfig(clips=str(high), low=str(low), holdout=0, frames=3, crop_px=64)
+
+
+@pytest.mark.parametrize(
+    ("numbers", "rate"),
+    [
+        (range(80), 25),
+        (range(1, 81), 25),
+        (range(25, 80), 25),
+        (range(-17, 70), 25),
+        (range(50, 75), 25),
+        (range(3, 80), 26),
+    ],
+)
+def test_videos_may_start_apart_or_be_sped_up(tmp_path, numbers, rate):
+    (source,) = open_sources(write_videos(tmp_path, numbers, rate)).training
+    assert source.offset == -numbers.start
+    assert source.frames == range(max(0, numbers.start), min(80, numbers.stop))
+    assert source.registration.columns.locate(0) == pytest.approx(3, abs=0.2)
+    assert measure_shift(read_excerpt(source, source.frames[5], 3, 2)) < 0.15
+
+
+@pytest.mark.parametrize(
+    ("source", "cause"),
+    [
+        ({"numbers": [*range(30), *range(40, 80)]}, "another cut"),
+        ({"numbers": [number * 5 // 6 for number in range(96)], "rate": 30}, "another frame rate"),
+        ({"numbers": range(200, 280)}, "other pictures"),
+        ({"numbers": range(80), "change": lambda frame: resize(np.fliplr(frame), (64, 48))}, "mirrored"),
+        ({"numbers": range(80), "change": lambda frame: resize(0 * frame, (64, 48))}, "blank"),
+    ],
+)
+def test_videos_with_other_frames_are_refused_with_the_cause(tmp_path, source, cause):
+    with pytest.raises(RecipeError, match=rf"poor\.mp4.*{cause}"):
+        open_sources(write_videos(tmp_path, **source))
+
+
+def test_a_replaced_shot_between_the_checked_places_is_not_trained_on(tmp_path):
+    (source,) = open_sources(write_videos(tmp_path, [*range(11), *range(200, 208), *range(19, 80)])).training
+    with pytest.raises(RecipeError, match="out of step"):
+        read_excerpt(source, 13, 3, 2)
+
+
+def test_samples_of_a_video_pair_have_its_optical_flow(tmp_path):
+    frames = [np.roll(draw_picture(0), 2 * number, 1) for number in range(20)]
+    high = write_clip(tmp_path / "good.mkv", [to_bytes(frame) for frame in frames])
+    low = write_clip(tmp_path / "poor.mp4", [to_bytes(reduce_picture(frame)) for frame in frames], codec="libx264")
     data = DataConfig(clips=str(high), low=str(low), holdout=0, frames=3, crop_px=64)
-    if cause:
-        with pytest.raises(RecipeError, match=rf"poor\.mp4.*{cause}"):
-            open_sources(data)
-        return
     sample = open_material(data, 0, 1, "finetune")[0]
     assert sample.low.shape == (4, 6, 32, 32)
     assert float(sample.low[2, 3].median()) == pytest.approx(-0.5, abs=0.15)  # one pixel of the source, in cells

@@ -18,6 +18,7 @@ import av
 import numpy as np
 from av.container import InputContainer
 from av.video.frame import VideoFrame
+from av.video.reformatter import VideoReformatter
 from numpy.typing import NDArray
 
 from image_core.errors import MediaError
@@ -34,6 +35,7 @@ T = TypeVar("T")
 
 INDEXED = ("mov,mp4", "matroska")  # FFmpeg's names: containers where decord finds the frame it is asked for
 SHORT_FRAMES = 2000
+THUMBNAIL_SIZE = 128, 72
 HAS_DECORD = importlib.util.find_spec("decord") is not None
 
 
@@ -72,8 +74,9 @@ def index_video(path: Path) -> Index:
     status = path.stat()
     index = build_index(path, status.st_size, status.st_mtime_ns)
     if index is None:
-        command = f"osediff-video upscale {quote_argument(str(path))} --model none --scale 1"
-        raise MediaError(f"{path}: is interlaced; deinterlace it before training on it: {command}")
+        names = (quote_argument(str(file)) for file in (path, path.with_name(f"{path.stem}-progressive.mkv")))
+        command = "osediff-video upscale {} --model none --scale 1 --codec ffv1 -o {}".format(*names)
+        raise MediaError(f"{path}: is interlaced or telecined; replace it with a progressive copy: {command}")
     return index
 
 
@@ -146,6 +149,20 @@ def make_rgb_converter(info: VideoInfo, deep: bool) -> Callable[[VideoFrame], Im
     converter = ColorConverter(info.color)
     size = (info.height, info.width) if info.orientation.transpose else (info.width, info.height)
     return lambda frame: info.orientation(converter.to_rgb(frame, *size, deep=deep)[0])
+
+
+def read_thumbnails(path: Path, numbers: range) -> list[NDArray[np.float32]]:
+    """Return the luma of some frames at `THUMBNAIL_SIZE`, upright, in 8-bit code values. Raises MediaError."""
+    index = index_video(path)
+    orientation = index.info.orientation
+    width, height = THUMBNAIL_SIZE[::-1] if orientation.transpose else THUMBNAIL_SIZE
+    reformatter = VideoReformatter()
+
+    def reduce(frame: VideoFrame) -> NDArray[np.float32]:
+        luma = reformatter.reformat(frame, width, height, "gray", interpolation="AREA").to_ndarray()
+        return orientation(luma).astype(np.float32)
+
+    return read_converted(index, numbers, reduce)
 
 
 def read_converted(index: Index, numbers: range, convert: Callable[[VideoFrame], T]) -> list[T]:

@@ -23,6 +23,10 @@ from train.settings.data import DataConfig
 MOST_DRAWS = 100
 """For one sample: it ends the search when fewer files exist than may be unusable, and all of them are."""
 
+MOST_BAD = 20
+MOST_BAD_SHARE = 0.5
+"""Without `data.most_bad`, so many files may be unusable; of pairs and in fine-tuning, this share if that is more."""
+
 UNSAFE_TAIL = 4
 """A video that was cut without encoding may lack frames between its last ones."""
 
@@ -111,11 +115,14 @@ class Cache:
 
 
 class Reader:
-    """Hold the cache of one process, and the unusable files that it has met."""
+    """Hold the cache of one process, and the unusable files that it has met.
 
-    def __init__(self, data: DataConfig) -> None:
+    files: the size of a set of which a share may be unusable.
+    """
+
+    def __init__(self, data: DataConfig, files: int = 0) -> None:
         self.cache = Cache(data.cache_mb << 20)
-        self.most_bad = data.most_bad
+        self.most_bad = max(MOST_BAD, int(MOST_BAD_SHARE * files)) if data.most_bad is None else data.most_bad
         self.bad: set[Path | None] = set()
 
     def read_image(self, path: Path) -> NDArray[np.uint8]:

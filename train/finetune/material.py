@@ -12,7 +12,9 @@ from image_core.images import ImageArray
 from osediff_video.suffixes import is_image, is_video, unreadable
 from train.data.files import list_visible
 from train.data.reader import UnusableFileError
-from train.data.tuning.sources import Source, forget_inventory, name_video, take_inventory
+from train.data.tuning.excerpts import read_excerpt
+from train.data.tuning.pairing import Source
+from train.data.tuning.sources import forget_inventory, name_video, take_inventory
 from train.finetune.holdout import choose_held_out_frames, count_held_out_images
 from train.settings.data import DataConfig
 
@@ -77,7 +79,7 @@ def survey_material(high: Path, low: Path | None, activity: Callable[[str], None
     if not videos and len(images) < FEW_IMAGES:
         warning = "warning: %d images are few; the model may learn them by heart, and the comparison is uncertain"
         logging.getLogger(__name__).error(warning, len(images))
-    return Survey(places, images, videos, scale, *read_examples(sources))
+    return Survey(places, images, videos, scale, *read_examples(sources, scale or 1))
 
 
 def list_media(path: Path) -> list[Path]:
@@ -90,16 +92,17 @@ def list_media(path: Path) -> list[Path]:
     return media
 
 
-def read_examples(sources: Sequence[Source]) -> tuple[list[ImageArray], list[ImageArray]]:
+def read_examples(sources: Sequence[Source], scale: int) -> tuple[list[ImageArray], list[ImageArray]]:
     """Return a frame of some good files, and of their partners. Raises RecipeError if none is readable."""
     highs: list[ImageArray] = []
     lows: list[ImageArray] = []
     stride = -(-len(sources) // SAMPLED_FILES)
     for source in [source for start in range(stride) for source in sources[start::stride]]:
-        middle = len(source.frames or ()) // 2
+        middle = source.frames[len(source.frames) // 2] if source.frames else 0
         try:
-            highs += source.read(source.high, middle, 1)
-            lows += source.read(source.low, middle, 1) if source.low else []
+            excerpt = read_excerpt(source, middle, 1, scale)
+            highs.extend(excerpt.high)
+            lows.extend(excerpt.low)
         except UnusableFileError as error:
             last = error
         if len(highs) == SAMPLED_FILES:

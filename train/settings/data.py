@@ -121,7 +121,8 @@ class DataConfig:
     mixture: probability of each degradation ("light", "medium", "heavy", "blurry", "video" for a medium one through
     a video encoder, "face" for that of the published face model, "clean" for none); they sum to one.
     codec: probability that a clip of the others goes through a real video encoder.
-    most_bad: so many unreadable or too small files are named and passed over, one more ends the run.
+    most_bad: so many unreadable or too small files are named and passed over, one more ends the run. By default
+    20; of pairs and for the model "finetune", half of the set.
     latent: for the lite model, a file with the block latent of the whole, where the folder is a part of the images;
     else it is measured on them. workers: loader processes; each keeps cache_mb of decoded images.
     enlarge: the filter that upscales a degraded training sample: "bicubic" as in inference, or "random", one of area,
@@ -147,7 +148,7 @@ class DataConfig:
     licence: str = ""
     latent: str = ""
     pool: PoolConfig = PoolConfig()
-    most_bad: int = 20
+    most_bad: int | None = None
     workers: int = 1
     cache_mb: int = 512
     shots: ShotsConfig = ShotsConfig()
@@ -178,5 +179,5 @@ class DataConfig:
         if self.crop_px < 8 or self.crop_px % 8:
             raise RecipeError(f"data.crop_px must be a multiple of 8, the pixels of a latent; got {self.crop_px}")
         for name in ("holdout", "most_bad", "workers", "cache_mb"):
-            if getattr(self, name) < 0:
+            if (getattr(self, name) or 0) < 0:
                 raise RecipeError(f"data.{name} must not be negative, got {getattr(self, name)}")

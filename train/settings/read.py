@@ -104,6 +104,8 @@ def _value(value: Any, declared: Any, where: str) -> Any:
     if dataclasses.is_dataclass(declared):
         return build(typing.cast(type, declared), value, where)
     origin, inner = typing.get_origin(declared), typing.get_args(declared)
+    if type(None) in inner:  # TOML cannot say None, but a checkpoint can
+        return None if value is None else _value(value, inner[0], where)
     if origin is Literal:
         if value not in inner:
             raise RecipeError(f"{where} must be one of {', '.join(map(repr, inner))}, got {value!r}")

@@ -1,13 +1,11 @@
-"""Measure whether a source shows the same picture as its ground truth, in the same place and at the same time."""
+"""Judge whether a source and its registered ground truth show the same picture, in all its parts."""
 
-from collections.abc import Sequence
+from enum import IntEnum
 from typing import NamedTuple
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
-
-from image_core.images import ImageArray
 
 Plane = NDArray[np.float32]
 
@@ -22,55 +20,67 @@ MOST_TILES_PER_SIDE = 6
 FLAT = 0.05
 """A tile is flat below this share of the contrast of the busiest."""
 
-DISTANCE_PENALTY = 0.002
-"""Correlation for each pixel of shift. Of the equal matches along a line or in a grid, it selects the nearest."""
-
 LEAST_CORRELATION = 0.6
 CLEAR_GAIN = 1.5
 """A displaced tile, or another frame, matches so many times better than the one in its place."""
 
+MOST_DISPLACED = 0.15
+"""The share of a picture that may be elsewhere."""
+
+FAINT_LEVELS = 1.0
+ALIKE_LEVELS = 8.0
+"""With less contrast in the band, as in a sky, noise hides the picture. Its coarse tones must then agree so well."""
+
+
+class Match(IntEnum):
+    """Say how much of a pair agrees."""
+
+    NONE = 0
+    PARTS = 1
+    WHOLE = 2
+
 
 class Tile(NamedTuple):
-    """Hold where a tile of the ground truth is in the source. shift: right and down, in pixels of the source."""
+    """Hold how a tile of the ground truth matches the source: at its best place, and at its own."""
 
     contrast: float
-    shift: tuple[float, float]
     correlation: float
     unshifted_correlation: float
 
     @property
     def is_displaced(self) -> bool:
         matches_better = 1 - self.unshifted_correlation > CLEAR_GAIN * (1 - self.correlation) + 0.02
-        return matches_better and max(map(abs, self.shift)) >= 1 and self.correlation >= LEAST_CORRELATION
+        return matches_better and self.correlation >= LEAST_CORRELATION
 
 
-class Alignment(NamedTuple):
-    """Describe a pair. shift: the median of its tiles. displaced: the share of tiles that are clearly elsewhere."""
-
-    is_related: bool
-    shift: tuple[float, float]
-    displaced: float
+def blur(plane: Plane, sigma_px: float) -> Plane:
+    return np.asarray(cv2.GaussianBlur(plane, (0, 0), sigma_px), np.float32)
 
 
-def extract_band(image: ImageArray, size: tuple[int, int]) -> Plane:
-    """Return the band of luma that is compared, at a height and width."""
-    luma = cv2.cvtColor(image, cv2.COLOR_RGB2GRAY).astype(np.float32)
-    luma = cv2.resize(luma, size[::-1], interpolation=cv2.INTER_AREA)
-    band = cv2.GaussianBlur(luma, (0, 0), FINE_SIGMA_PX) - cv2.GaussianBlur(luma, (0, 0), COARSE_SIGMA_PX)
-    return np.asarray(band / (band.std() + 0.01), np.float32)
+def resize_plane(plane: Plane, height: int, width: int) -> Plane:
+    return np.asarray(cv2.resize(plane, (width, height), interpolation=cv2.INTER_AREA), np.float32)
 
 
-def measure_alignment(high: ImageArray, low: ImageArray) -> Alignment | None:
-    """Compare two images of one aspect ratio. Returns None for a ground truth that is too flat to tell."""
-    size = low.shape[0], low.shape[1]
-    tiles = match_tiles(extract_band(high, size), extract_band(low, size))
-    if not tiles:
-        return None
+def extract_band(luma: Plane) -> Plane:
+    return blur(luma, FINE_SIGMA_PX) - blur(luma, COARSE_SIGMA_PX)
+
+
+def measure_mismatch(high: Plane, low: Plane) -> float:
+    """Return the mean squared difference of two lumas' bands at equal contrast: 0 if they agree, 2 if unrelated."""
+    first, second = (band / (band.std() + 0.01) for band in map(extract_band, (high, low)))
+    return float(np.mean(np.square(first - second)))
+
+
+def judge_match(high: Plane, low: Plane) -> Match:
+    """Compare two lumas of one size, in 8-bit code values."""
+    band = extract_band(high)
+    tiles = match_tiles(band, extract_band(low))
     busier = sorted(tiles, reverse=True)[: (len(tiles) + 1) // 2]  # noise decides in the others
-    right, down = np.median([tile.shift for tile in busier], axis=0)
-    correlation = np.median([tile.correlation for tile in busier])
-    displaced = sum(tile.is_displaced for tile in tiles) / len(tiles)
-    return Alignment(bool(correlation >= LEAST_CORRELATION), (float(right), float(down)), displaced)
+    if tiles and np.median([tile.correlation for tile in busier]) >= LEAST_CORRELATION:
+        is_whole = sum(tile.is_displaced for tile in tiles) <= MOST_DISPLACED * len(tiles)
+        return Match.WHOLE if is_whole else Match.PARTS
+    is_alike = band.std() < FAINT_LEVELS and np.abs(blur(high - low, COARSE_SIGMA_PX)).mean() < ALIKE_LEVELS
+    return Match.WHOLE if is_alike else Match.NONE
 
 
 def match_tiles(high: Plane, low: Plane) -> list[Tile]:
@@ -78,7 +88,7 @@ def match_tiles(high: Plane, low: Plane) -> list[Tile]:
     search = max(1, min(SEARCH_PX, min(low.shape) // 8))
     side = min(TILE_PX, min(low.shape) - 2 * search)
     tops, lefts = (
-        np.linspace(search, length - search - side, min(MOST_TILES_PER_SIDE, length // side), dtype=int)
+        np.linspace(search, length - search - side, min(MOST_TILES_PER_SIDE, round(length / side)), dtype=int)
         for length in low.shape
     )
     tiles = []
@@ -86,31 +96,11 @@ def match_tiles(high: Plane, low: Plane) -> list[Tile]:
         for left in lefts:
             around = low[top - search : top + side + search, left - search : left + side + search]
             tiles.append(match_tile(high[top : top + side, left : left + side], around))
-    least = max(FLAT * max(tile.contrast for tile in tiles), 0.1)
+    least = FLAT * max(tile.contrast for tile in tiles)
     return [tile for tile in tiles if tile.contrast > least]
 
 
 def match_tile(tile: Plane, around: Plane) -> Tile:
-    correlations = np.asarray(cv2.matchTemplate(around, tile, cv2.TM_CCOEFF_NORMED), np.float32)
+    correlations = cv2.matchTemplate(around, tile, cv2.TM_CCOEFF_NORMED)
     centre = len(correlations) // 2
-    scores = correlations - DISTANCE_PENALTY * np.hypot(*(np.indices(correlations.shape) - centre))
-    row, column = map(int, np.unravel_index(scores.argmax(), scores.shape))
-    shift = refine_peak(scores[row], column) - centre, refine_peak(scores[:, column], row) - centre
-    return Tile(float(tile.std()), shift, float(correlations[row, column]), float(correlations[centre, centre]))
-
-
-def refine_peak(values: Plane, place: int) -> float:
-    """Return the vertex of the parabola through a maximum and its neighbours."""
-    if not 0 < place < len(values) - 1:
-        return place
-    before, peak, after = map(float, values[place - 1 : place + 2])
-    return place + (after - before) / max(2 * (2 * peak - before - after), 1e-6)
-
-
-def find_frame_offset(high: ImageArray, lows: Sequence[ImageArray], own: int) -> int:
-    """Return how many frames after `lows[own]` the source shows this picture, if another matches clearly better."""
-    size = lows[own].shape[0], lows[own].shape[1]
-    band = extract_band(high, size)
-    errors = [float(np.mean(np.square(band - extract_band(low, size)))) for low in lows]
-    best = int(np.argmin(errors))
-    return best - own if errors[own] > CLEAR_GAIN * errors[best] + 1e-3 else 0
+    return Tile(float(tile.std()), float(correlations.max()), float(correlations[centre, centre]))

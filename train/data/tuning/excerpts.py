@@ -8,11 +8,14 @@ import numpy as np
 from numpy.random import Generator
 from numpy.typing import NDArray
 
-from image_core.images import to_eight_bit
+from image_core.images import ImageArray, to_eight_bit
 from osediff_video.media.reading.bars import find_bars
 from train.data.epochs import choose_file, draw_positions
-from train.data.reader import Reader, check_size
-from train.data.tuning.sources import Material, Source
+from train.data.reader import Reader, UnusableFileError, check_size, read_deep_frames, read_deep_image
+from train.data.tuning.pairing import Source, check_scale, register_images
+from train.data.tuning.resampling import Registration
+from train.data.tuning.sources import Material
+from train.data.tuning.timing import is_in_step
 from train.settings.data import DataConfig
 
 DeepClip = NDArray[Any]
@@ -58,7 +61,7 @@ class Excerpts:
         self.seed = seed
         self.frames = frames
         self.scale = material.scale
-        self.reader = Reader(data)
+        self.reader = Reader(data, len(material.training))
         self.stretches = [(source, firsts) for source in material.training for firsts in list_stretches(source, frames)]
 
     def draw_crop(self, number: int, rng: Generator) -> tuple[Source, Excerpt]:
@@ -93,14 +96,47 @@ def list_stretches(source: Source, frames: int) -> list[range]:
 
 
 def read_excerpt(source: Source, first: int, frames: int, scale: int) -> Excerpt:
-    """Read up to so many frames, without a video's black bars. Raises UnusableFileError."""
-    high = np.stack(source.read(source.high, first, frames))
-    low = np.stack(source.read(source.low, first, frames)) if source.low else high[:0]
-    excerpt = Excerpt(high, low)
-    height, width = excerpt.get_size(scale)
+    """Read up to so many frames, registered and without a video's black bars. Raises UnusableFileError."""
     if source.frames is None:
-        return excerpt.crop(0, 0, height, width, scale)
-    luma = cv2.cvtColor(to_eight_bit(high[0]), cv2.COLOR_RGB2GRAY)
+        return read_still(source, scale)
+    numbers = range(first, min(first + frames, source.frames.stop))
+    highs = read_deep_frames(source.high, numbers)
+    if source.low is None or source.registration is None:
+        return remove_bars(make_unpaired(highs, scale), scale)
+    lows = read_deep_frames(source.low, range(numbers.start + source.offset, numbers.stop + source.offset))
+    registration = Registration(*(span.align(BLOCK_PX) for span in source.registration))
+    excerpt = make_paired(highs, lows, registration, scale)
+    if not is_in_step(excerpt.high, excerpt.low):  # another cut may differ between the places that were checked
+        raise UnusableFileError(
+            f"{source.low}: is out of step with {source.high} in places, such as frame {first}", source.high
+        )
+    return remove_bars(excerpt, scale)
+
+
+def read_still(source: Source, scale: int) -> Excerpt:
+    high = read_deep_image(source.high)
+    if source.low is None:
+        return make_unpaired([high], scale)
+    low = read_deep_image(source.low)
+    registration = source.registration or register_images(source.high, source.low, high, low)
+    check_scale(source.high, source.low, registration, scale)
+    return make_paired([high], [low], registration, scale)
+
+
+def make_unpaired(highs: list[ImageArray], scale: int) -> Excerpt:
+    high = np.stack(highs)
+    excerpt = Excerpt(high, high[:0])
+    return excerpt.crop(0, 0, *excerpt.get_size(scale), scale)
+
+
+def make_paired(highs: list[ImageArray], lows: list[ImageArray], registration: Registration, scale: int) -> Excerpt:
+    high = np.stack([registration.resample_truth(frame, scale) for frame in highs])
+    return Excerpt(high, np.stack([registration.crop_source(frame) for frame in lows]))
+
+
+def remove_bars(excerpt: Excerpt, scale: int) -> Excerpt:
+    height, width = excerpt.get_size(scale)
+    luma = cv2.cvtColor(to_eight_bit(excerpt.high[0]), cv2.COLOR_RGB2GRAY)
     bars = find_bars([np.asarray(luma, np.uint8)], is_plain=True)
     margins = bars.top, bars.left, bars.bottom, bars.right
     top, left, bottom, right = (math.ceil(margin / scale / BLOCK_PX) * BLOCK_PX for margin in margins)

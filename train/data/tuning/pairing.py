@@ -1,7 +1,7 @@
-"""Find the partner of each good file in `data.low`, and name the pairs that cannot be trained on."""
+"""Register each good file with its partner in `data.low`, choose the scale, and name the pairs that cannot be used."""
 
 import logging
-from collections import Counter, defaultdict
+import statistics
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -12,199 +12,189 @@ import numpy as np
 from image_core.errors import RecipeError
 from image_core.images import ImageArray
 from osediff_video.suffixes import is_video
-from train.data.clips import index_video
-from train.data.files import find_low_files
-from train.data.reader import Reader, UnusableFileError, blaming, count_frames, read_deep_frames, read_deep_image
-from train.data.tuning.alignment import find_frame_offset, measure_alignment
-from train.settings.data import SCALES, DataConfig
+from train.data.reader import MOST_BAD_SHARE, Reader, UnusableFileError, read_deep_image
+from train.data.tuning.names import match_names
+from train.data.tuning.registration import MismatchError, measure_tone_difference, register_frames
+from train.data.tuning.resampling import Registration
+from train.data.tuning.timing import register_videos
+from train.settings.data import DataConfig
 
-MOST_SHIFT_PX = 0.75
-MOST_DEVIATION_PX = 0.4
-NOTED_SHIFT_PX = 0.3
-"""In pixels of the source: of any pair, of a pair from the median of all, and of that median.
+LEAST_FACTORS = {1: 0.9, 2: 1.4, 4: 3.4}
+"""By scale. A good file is rather reduced than upscaled, which would make the ground truth soft."""
 
-Scalers and blurs shift by a fraction of a pixel, which a model can learn if all pairs agree.
-"""
+MOST_FACTOR = 4.55
+"""On the axis with the smaller one: 4.5, and the rounding of sizes."""
 
-MOST_DISPLACED = 0.15
-"""The share of a picture that may be elsewhere."""
+NOTED_TONE_LEVELS = 3.0
 
-LEAST_SIDE_PX = 16
-CHECKED_PLACES = (0.2, 0.5, 0.9)
-NEARBY_FRAMES = 2
-"""A video pair is compared at these shares of its length, with so many frames on each side."""
+CHECKED_PIXELS = 200e6
+PAIR_PIXELS = 1e5
+BAD_PAIR_PIXELS = 2e6
+"""Images are checked before the first step up to so much work. A pair costs its pixels and a constant."""
 
 THREADS = 4
 log = logging.getLogger(__name__)
 
 
-class Pair(NamedTuple):
-    """Hold a checked pair. size: height and width of the source. shift: right and down; None for a flat picture."""
+class Source(NamedTuple):
+    """Hold a good file and its partner, if it has one.
+
+    frames: the part of a video; None for an image. offset: the partner's number of a frame, less the good file's.
+    registration: None without a partner, and for images that are registered only when they are read.
+    """
 
     high: Path
-    low: Path
-    scale: int
-    size: tuple[int, int]
-    shift: tuple[float, float] | None
+    low: Path | None = None
+    frames: range | None = None
+    offset: int = 0
+    registration: Registration | None = None
+
+    def list_firsts(self, count: int) -> range:
+        """Return the frames at which `count` consecutive ones can begin; of a shorter part, its first."""
+        if self.frames is None:
+            return range(1)
+        return self.frames[: max(1, len(self.frames) - count + 1)]
+
+
+class Pair(NamedTuple):
+    """Hold a checked pair. tone_levels: how far its tones differ. pixels: of a good frame."""
+
+    source: Source
+    registration: Registration
+    tone_levels: float
+    pixels: int
 
 
 class SwappedError(UnusableFileError):
     """Report a source that is larger than its ground truth."""
 
 
-def find_pairs(data: DataConfig, highs: Sequence[Path], activity: Callable[[str], None]) -> list[Pair]:
-    """Return the usable pairs, which have one scale, and name the other files. Raises RecipeError if too many fail."""
-    partners, unmatched = match_names(data, highs)
-    pairs = []
-    errors = list(unmatched)
-    threads = ThreadPoolExecutor(THREADS)
-    try:
-        for number, checked in enumerate([threads.submit(check_pair, *both) for both in partners], 1):
-            activity(f"checking pair {number} of {len(partners)}")
-            try:
-                pairs.append(checked.result())
-            except UnusableFileError as error:
-                errors.append(error)
-    finally:
-        threads.shutdown(cancel_futures=True)
-    check_one_scale(pairs)
-    pairs, shifted = split_by_shift(pairs)
-    errors += shifted
-    if len(errors) > len(pairs):
-        raise RecipeError(describe_failure(errors, len(pairs)))
-    reader = Reader(data)
+def find_pairs(data: DataConfig, highs: Sequence[Path], activity: Callable[[str], None]) -> tuple[list[Source], int]:
+    """Return the usable pairs and their scale, and name the other files. Raises RecipeError if too many fail."""
+    partners, errors = match_names(data, highs)
+    outcomes = check_pairs(partners, activity)
+    pairs = [outcome for outcome in outcomes.values() if isinstance(outcome, Pair)]
+    scale = statistics.median_low(choose_scale(pair.registration) for pair in pairs) if pairs else 1
+    sources = []
+    for high, low in partners:
+        outcome = outcomes.get(high)
+        try:
+            if isinstance(outcome, UnusableFileError):
+                raise outcome
+            if outcome:
+                check_scale(high, low, outcome.registration, scale)
+            sources.append(outcome.source if outcome else Source(high, low))
+        except UnusableFileError as error:
+            errors.append(error)
+    checked = [pair for pair in pairs if choose_scale(pair.registration) >= scale]
+    unchecked = len(partners) - len(outcomes)
+    expected = len(checked) + unchecked * len(checked) / max(1, len(outcomes))
+    if not checked or (data.most_bad is None and expected < (1 - MOST_BAD_SHARE) * len(highs)):
+        raise RecipeError(describe_failure(errors, len(checked)))
+    reader = Reader(data, len(highs))
     for unusable in errors:
         reader.skip(unusable)
-    return pairs
+    for note in describe_pairs(checked, scale, unchecked):
+        log.error("note: %s", note)
+    return sources, scale
 
 
-def match_names(data: DataConfig, highs: Sequence[Path]) -> tuple[list[tuple[Path, Path]], list[UnusableFileError]]:
-    """Match files by their paths below the folders, whatever their endings and letter case."""
-    lows = find_low_files(data)
-    if len(highs) == 1 and Path(data.low).is_file():
-        return [(highs[0], lows[0])], []
-    roots = [Path(root).absolute() for root in (data.low, data.folder, data.clips) if root]
-    by_name = defaultdict(list)
-    for low in lows:
-        by_name[make_key(low, roots)].append(low)
-    partners = []
-    errors = []
-    for high in highs:
-        candidates = by_name[make_key(high, roots)]
-        candidates = [low for low in candidates if low.name == high.name] or candidates
-        if len(candidates) == 1:
-            partners.append((high, candidates[0]))
-        else:
-            problem = "several partners" if candidates else "no partner"
-            errors.append(UnusableFileError(f"{high}: has {problem} of this name in {data.low}", high))
-    if partners:
-        note_unused(sorted({*lows} - {low for _, low in partners}))
-    return partners, errors
-
-
-def make_key(path: Path, roots: Sequence[Path]) -> tuple[str, bool]:
-    path = path.absolute()
-    root = next((root for root in roots if root in path.parents), path.parent)
-    return path.relative_to(root).with_suffix("").as_posix().casefold(), is_video(path)
-
-
-def note_unused(lows: Sequence[Path]) -> None:
-    if lows:
-        others = f", nor have {len(lows) - 1} other sources" if len(lows) > 1 else ""
-        log.error("skipped: %s: has no partner among the good files%s", lows[0], others)
+def check_pairs(
+    partners: Sequence[tuple[Path, Path]], activity: Callable[[str], None]
+) -> dict[Path, Pair | UnusableFileError]:
+    """Check all videos, and a random choice of images that depends on the files alone, so that a run can resume."""
+    shuffled = [partners[number] for number in np.random.default_rng(0).permutation(len(partners))]
+    shuffled.sort(key=lambda both: not is_video(both[0]))
+    outcomes: dict[Path, Pair | UnusableFileError] = {}
+    work = 0.0
+    threads = ThreadPoolExecutor(THREADS)
+    try:
+        for (high, _), checked in [(both, threads.submit(check_pair, *both)) for both in shuffled]:
+            if work > CHECKED_PIXELS and not is_video(high):
+                break
+            activity(f"checking pair {len(outcomes) + 1} of {len(partners)}")
+            try:
+                outcomes[high] = pair = checked.result()
+                work += PAIR_PIXELS + pair.pixels
+            except UnusableFileError as error:
+                outcomes[high] = error.with_traceback(None)  # its frames hold both images
+                work += BAD_PAIR_PIXELS
+    finally:
+        threads.shutdown(cancel_futures=True)
+    return {high: outcomes[high] for high, _ in partners if high in outcomes}
 
 
 def check_pair(high: Path, low: Path) -> Pair:
-    """Raise UnusableFileError unless the files show the same picture, at one of `SCALES`."""
-    if not is_video(high):
-        return compare_images(high, low, read_deep_image(high), read_deep_image(low))
-    lengths = count_frames(high), count_frames(low)
-    if abs(lengths[0] - lengths[1]) > NEARBY_FRAMES:
-        raise UnusableFileError(f"{low}: has {lengths[1]} frames, but {high} has {lengths[0]}", high)
-    for video in (high, low):
-        with blaming(video):
-            if not index_video(video).is_exact:
-                advice = "copy it into Matroska with `ffmpeg -fflags +genpts`"
-                raise UnusableFileError(f"{video}: has no timestamps to find its frames by; {advice}", high)
-    found = [compare_frames(high, low, int(share * min(lengths)), min(lengths)) for share in CHECKED_PLACES]
-    return next((pair for pair in found if pair.shift), found[0])
+    """Raise UnusableFileError unless the files show the same picture."""
+    if is_video(high):
+        registration, frames, offset, (truth, image) = register_videos(high, low)
+        check_factor(high, low, registration)
+        source = Source(high, low, frames, offset, registration)
+    else:
+        truth = read_deep_image(high)
+        image = read_deep_image(low)
+        registration = register_images(high, low, truth, image)
+        source = Source(high, low, registration=registration)
+    return Pair(source, registration, measure_tone_difference(truth, image, registration), truth.size // 3)
 
 
-def compare_frames(high: Path, low: Path, number: int, length: int) -> Pair:
-    nearby = range(max(0, number - NEARBY_FRAMES), min(length, number + NEARBY_FRAMES + 1))
-    (truth,) = read_deep_frames(high, range(number, number + 1))
-    sources = read_deep_frames(low, nearby)
-    own = nearby.index(number)
-    find_scale(high, low, truth, sources[own])
-    if offset := find_frame_offset(truth, sources, own):
-        match = f"its frame {number + offset} shows frame {number}"
-        raise UnusableFileError(f"{low}: is out of step with {high}: {match}", high)
-    return compare_images(high, low, truth, sources[own])
+def register_images(high: Path, low: Path, truth: ImageArray, image: ImageArray) -> Registration:
+    """Register the images of two files. Raises UnusableFileError."""
+    try:
+        registration = register_frames([(truth, image)])
+    except MismatchError as error:
+        cause = str(error)
+    else:
+        check_factor(high, low, registration)
+        return registration
+    raise UnusableFileError(f"{low}: {cause} {high}", high)
 
 
-def compare_images(high: Path, low: Path, truth: ImageArray, source: ImageArray) -> Pair:
-    scale = find_scale(high, low, truth, source)
-    height, width = source.shape[:2]
-    if min(height, width) < LEAST_SIDE_PX:
-        raise UnusableFileError(f"{low}: {width}x{height} is smaller than {LEAST_SIDE_PX} pixels", high)
-    alignment = measure_alignment(truth[: scale * height, : scale * width], source)
-    if alignment is None:
-        return Pair(high, low, scale, (height, width), None)
-    if not alignment.is_related:
-        raise UnusableFileError(f"{low}: shows another picture than {high}, or is out of step or shifted far", high)
-    pair = Pair(high, low, scale, (height, width), alignment.shift)
-    if max(map(abs, alignment.shift)) >= MOST_SHIFT_PX:
-        raise describe_shift(pair)
-    if alignment.displaced > MOST_DISPLACED:
-        raise UnusableFileError(f"{low}: lines up with {high} only in parts; it is cropped or out of step", high)
-    return pair
+def check_factor(high: Path, low: Path, registration: Registration) -> None:
+    if registration.factor < LEAST_FACTORS[1]:
+        raise SwappedError(f"{low}: is larger than {high}, by a factor of {1 / registration.factor:.2f}", high)
+    if min(span.factor for span in registration) > MOST_FACTOR:
+        limit = "expected at most 4.5; reduce the good file"
+        raise UnusableFileError(f"{low}: is {registration.factor:.2f} times smaller than {high}; {limit}", high)
 
 
-def find_scale(high: Path, low: Path, truth: ImageArray, source: ImageArray) -> int:
-    """Return the factor between two sizes. The ground truth may have a remainder that the source has dropped."""
-    height, width = truth.shape[:2]
-    for scale in SCALES:
-        if (height // scale, width // scale) == source.shape[:2]:
-            return scale
-    sizes = f"{low} is {source.shape[1]}x{source.shape[0]} and {high} is {width}x{height}"
-    if source.shape[0] > height and source.shape[1] > width:
-        raise SwappedError(f"{sizes}: the source is the larger one", high)
-    if any((width // scale, height // scale) == source.shape[:2] for scale in SCALES):
-        raise UnusableFileError(f"{sizes}: one is rotated, perhaps by an EXIF tag that the other lacks", high)
-    raise UnusableFileError(f"{sizes}: expected a factor of 1, 2 or 4 on both sides; is one cropped?", high)
+def choose_scale(registration: Registration) -> int:
+    return max(scale for scale, least in LEAST_FACTORS.items() if registration.factor >= least)
 
 
-def check_one_scale(pairs: Sequence[Pair]) -> None:
-    counts = Counter(pair.scale for pair in pairs)
-    if len(counts) > 1:
-        examples = {pair.scale: pair.low.name for pair in reversed(pairs)}
-        found = ", and ".join(f"{count} at x{scale}, such as {examples[scale]}" for scale, count in counts.items())
-        raise RecipeError(f"the pairs have mixed scales: {found}; a model learns one, so keep the pairs of one scale")
+def check_scale(high: Path, low: Path, registration: Registration, scale: int) -> None:
+    if choose_scale(registration) < scale:
+        problem = f"is only {registration.factor:.2f} times smaller than {high}, and most pairs are for x{scale}"
+        raise UnusableFileError(f"{low}: {problem}", high)
 
 
-def split_by_shift(pairs: list[Pair]) -> tuple[list[Pair], list[UnusableFileError]]:
-    """Return the pairs that are shifted as most are, and an error for each other one."""
-    shifts = [pair.shift for pair in pairs if pair.shift]
-    if not shifts:
-        return pairs, []
-    usual = np.median(shifts, axis=0)
-    if np.abs(usual).max() >= NOTED_SHIFT_PX:
-        log.error("warning: the sources lie %s; the model will learn to move them back", format_shift(*usual))
-    odd = [pair for pair in pairs if pair.shift and np.abs(usual - pair.shift).max() >= MOST_DEVIATION_PX]
-    return [pair for pair in pairs if pair not in odd], [describe_shift(pair) for pair in odd]
-
-
-def describe_shift(pair: Pair) -> UnusableFileError:
-    assert pair.shift is not None
-    return UnusableFileError(f"{pair.low}: is shifted against {pair.high}, by {format_shift(*pair.shift)}", pair.high)
-
-
-def format_shift(right: float, down: float) -> str:
-    across = f"{abs(right):.1f} pixels {'right' if right >= 0 else 'left'}"
-    return f"{across} and {abs(down):.1f} {'down' if down >= 0 else 'up'}"
+def describe_pairs(pairs: Sequence[Pair], scale: int, unchecked: int) -> list[str]:
+    notes = []
+    if resampled := [pair for pair in pairs if not pair.registration.is_exact(scale)]:
+        rows, columns = resampled[0].registration
+        top, left = (round(span.locate(0), 1) + 0.0 for span in (rows, columns))
+        notes.append(
+            f"{len(resampled)} of {len(pairs)} good files are resampled to {scale} times their sources' size, such as "
+            f"{resampled[0].source.high}: the factor is {columns.factor:.3f} across and {rows.factor:.3f} down, and "
+            f"its source begins at x={left:g}, y={top:g}"
+        )
+    for source in (pair.source for pair in pairs if pair.source.offset):
+        relation = "after" if source.offset < 0 else "before"
+        notes.append(f"{source.low} starts {abs(source.offset)} frames {relation} {source.high}")
+    if toned := [pair for pair in pairs if pair.tone_levels >= NOTED_TONE_LEVELS]:
+        worst = max(toned, key=lambda pair: pair.tone_levels)
+        notes.append(
+            f"{len(toned)} of {len(pairs)} sources have other tones than their good files, such as {worst.source.low} "
+            f"by {worst.tone_levels:.0f} of 255 code values; the model will learn to change tones too"
+        )
+    if unchecked:
+        notes.append(f"{unchecked} more pairs are checked when training first reads them")
+    return notes
 
 
 def describe_failure(errors: Sequence[UnusableFileError], usable: int) -> str:
     if all(isinstance(error, SwappedError) for error in errors):
         return f"the good files and the sources seem to be swapped: {errors[0]}"
+    if len(errors) == 1 and not usable:
+        return str(errors[0])
     return f"{len(errors)} of {len(errors) + usable} pairs cannot be used; the first: {errors[0]}"

@@ -19,12 +19,13 @@ from train.data.files import caption
 from train.data.reader import Reader, UnusableFileError, check_size
 from train.data.samples import HELD_OUT_PX, HOLDOUT_SEED, Sample
 from train.data.tuning.excerpts import BLOCK_PX, DeepClip, Excerpts, cut_centre, read_excerpt
+from train.data.tuning.pairing import Source
 from train.data.tuning.simulate import check_materials, simulate_source
-from train.data.tuning.sources import Material, Source, open_sources
+from train.data.tuning.sources import Material, open_sources
 from train.settings.data import DataConfig
 
 MOST_HELD_OUT_IMAGES = 12
-HELD_OUT_CLIPS = 4
+HELD_OUT_CLIPS = 6
 
 VALIDATED_IMAGE_PX = 160
 VALIDATED_CLIP_PX = 96
@@ -141,7 +142,7 @@ def read_held_out(material: Material, data: DataConfig, frames: int, image_px: i
 
     frames: of a clip. image_px, clip_px: the largest side of a source.
     """
-    reader = Reader(data)
+    reader = Reader(data, len(material.training))
     held_out = []
     for number, (source, first) in enumerate(choose_held_out(material.held_out, frames)):
         try:

@@ -5,35 +5,14 @@ from pathlib import Path
 from typing import NamedTuple
 
 from image_core.errors import RecipeError
-from image_core.images import ImageArray
 from osediff_video.suffixes import is_video
 from train.data.files import find_sources
 from train.data.identity import identify_data
-from train.data.reader import Reader, UnusableFileError, count_frames, read_deep_frames, read_deep_image
-from train.data.tuning.pairing import find_pairs
+from train.data.reader import Reader, UnusableFileError, count_frames
+from train.data.tuning.pairing import Source, find_pairs
 from train.settings.data import DataConfig
 
 Activity = Callable[[str], None]
-
-
-class Source(NamedTuple):
-    """Hold a good file and its partner, if it has one. frames: the part of a video; None for an image."""
-
-    high: Path
-    low: Path | None = None
-    frames: range | None = None
-
-    def list_firsts(self, count: int) -> range:
-        """Return the frames at which `count` consecutive ones can begin; of a shorter part, its first."""
-        if self.frames is None:
-            return range(1)
-        return self.frames[: max(1, len(self.frames) - count + 1)]
-
-    def read(self, path: Path, first: int, count: int) -> list[ImageArray]:
-        """Read frames of one of the two files; an image is one frame. Raises UnusableFileError."""
-        if self.frames is None:
-            return [read_deep_image(path)]
-        return read_deep_frames(path, range(first, min(first + count, self.frames.stop)))
 
 
 class Inventory(NamedTuple):
@@ -68,7 +47,7 @@ def open_sources(data: DataConfig, activity: Activity = lambda _: None) -> Mater
             training.append(source)
             continue
         unknown.discard(name)
-        first, end = data.holdout_frames[name]
+        first, end = (max(0, number - source.frames.start) for number in data.holdout_frames[name])
         held_out.append(source._replace(frames=source.frames[first:end]))
         training += [source._replace(frames=part) for part in (source.frames[:first], source.frames[end:]) if part]
     for name in sorted(unknown):
@@ -85,7 +64,7 @@ def name_video(video: Path, data: DataConfig) -> str:
 
 
 def take_inventory(data: DataConfig, activity: Activity = lambda _: None) -> Inventory:
-    """Check all pairs and videos, once in a process. Single images are checked when they are drawn."""
+    """Check pairs and videos, once in a process. Single images are checked when they are drawn."""
     files = DataConfig(data.folder, data.lists, data.clips, holdout=0, most_bad=data.most_bad, low=data.low)
     key = repr(files), identify_data(files)
     if key not in _LAST_INVENTORY:
@@ -103,12 +82,8 @@ def forget_inventory() -> None:
 
 
 def list_pairs(data: DataConfig, highs: Sequence[Path], activity: Activity) -> Inventory:
-    pairs = find_pairs(data, highs, activity)
-    sources = []
-    for high, low, *_ in pairs:
-        frames = range(min(count_frames(high), count_frames(low))) if is_video(high) else None
-        sources.append(Source(high, low, frames))
-    return Inventory(tuple(sources), pairs[0].scale)
+    sources, scale = find_pairs(data, highs, activity)
+    return Inventory(tuple(sources), scale)
 
 
 def list_unpaired(data: DataConfig, highs: Sequence[Path], activity: Activity) -> Inventory:
@@ -123,7 +98,7 @@ def list_unpaired(data: DataConfig, highs: Sequence[Path], activity: Activity) -
             errors.append(error)
     if not sources:
         raise RecipeError(f"no usable file: {errors[0]}")
-    reader = Reader(data)
+    reader = Reader(data, len(highs))
     for unusable in errors:
         reader.skip(unusable)
     return Inventory(tuple(sources), None)
