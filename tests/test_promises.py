@@ -57,7 +57,7 @@ def test_every_command_takes_the_options_that_it_took(offers):
 def test_every_word_of_a_recipe_is_read(offers):
     now = dict(recipe_words(Recipe))
     for name, choices in offers["recipe"].items():
-        assert name in now and set(choices) <= set(now[name]), name
+        assert name in now and set(choices) <= set(now[name] or choices), name  # without choices it takes any word
     words = {"mixture": {"film": 0.5, "light": 0.5}}
     assert build(DataConfig, words, "recipe").mixture == {"video": 0.5, "light": 0.5}
 

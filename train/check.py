@@ -14,6 +14,7 @@ from image_core.device.peak_memory import peak_ram, peak_vram
 from image_core.errors import RecipeError
 from train.data.material import held_out_samples, open_material
 from train.data.samples import Sample
+from train.device import select_device
 from train.loop import run
 from train.preflight import check_weights
 from train.progress import ReportActivity
@@ -33,7 +34,7 @@ def check(runs: Sequence[Run], activity: ReportActivity = lambda _: None) -> Ite
     A run that starts from one before it, which is not trained yet, starts from the two steps that were tried of that.
     Raises what training would: RecipeError, CheckpointError, OutputError, DivergedError.
     """
-    PartialState(cpu=runs[0].recipe.loop.device == "cpu")
+    select_device(runs[0].recipe.loop.device)
     with tempfile.TemporaryDirectory() as own:
         trials = Path(broadcast_object_list([own])[0])  # that of the first process, which writes the checkpoints
         for one in runs:
@@ -85,7 +86,7 @@ def _two_steps(recipe: Recipe, out: Path, trial: Path, activity: ReportActivity)
         recipe.loop, steps=2, log_every=1, sample_every=0, validate_every=0, checkpoint_every=2, keep=1, keep_best=False
     )
     pace: list[float] = []
-    if torch.cuda.is_available():
+    if PartialState().device.type == "cuda":
         torch.cuda.reset_peak_memory_stats()
     tried = dataclasses.replace(recipe, loop=short, vsd=vsd)
     run(tried, trial, lambda values: pace.append(values["images_per_s"]), activity=activity)

@@ -9,7 +9,6 @@ from pathlib import Path
 
 import torch
 from accelerate import Accelerator
-from accelerate.state import AcceleratorState
 from accelerate.utils import DistributedType, gather_object
 from torch.distributed.tensor import DTensor
 
@@ -18,7 +17,8 @@ from train.batch import Batch
 from train.compat.runs import describe_update
 from train.data.identity import identify_data
 from train.data.material import held_out_samples, open_material
-from train.data.samples import training_batches
+from train.data.samples import explaining_killed_workers, training_batches
+from train.device import start_accelerator
 from train.divergence import DivergedError as DivergedError  # importable from here, as in earlier releases
 from train.divergence import SkippedSteps
 from train.interrupts import TrainingInterrupted, deferring_signals
@@ -49,12 +49,7 @@ def run(
     OutputError when a checkpoint cannot be written.
     """
     config, recipe = recipe.loop, with_start_shape(recipe, out)
-    AcceleratorState._reset_state(reset_partial_state=True)  # of a run before this one, on another device or precision
-    accelerator = Accelerator(
-        mixed_precision="bf16" if config.precision == "bf16" else "no",
-        gradient_accumulation_steps=config.accumulate,
-        cpu=config.device == "cpu",
-    )
+    accelerator = start_accelerator(config)
     device, world, rank = accelerator.device, accelerator.num_processes, accelerator.process_index
     per_pass = config.batch * world
     per_step = per_pass * config.accumulate
@@ -93,9 +88,17 @@ def run(
     skipped = SkippedSteps(out, config.steps, silent=not accelerator.is_main_process)
     activity(f"step {state.step + 1} of {config.steps}")
     first_pass = state.step * config.accumulate
-    stream = training_batches(samples, config.batch, first_pass, recipe.data.workers, rank, world)
+    stream = training_batches(
+        samples, config.batch, first_pass, recipe.data.workers, rank, world, device.type == "cuda"
+    )
     is_interrupted = False
-    with staying_awake(log.error), deferring_signals() as has_signal, closing(journal), closing(stream):
+    with (
+        explaining_killed_workers(),
+        staying_awake(log.error),
+        deferring_signals() as has_signal,
+        closing(journal),
+        closing(stream),
+    ):
         for number, sample in enumerate(stream, first_pass):
             items = range(number * per_pass + rank * config.batch, number * per_pass + (rank + 1) * config.batch)
             low, high = (frames.flatten(0, 1).to(device, non_blocking=True) for frames in (sample.low, sample.high))

@@ -146,7 +146,10 @@ def test_shortage_of_memory_in_any_words_steps_down(kind, folder):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
-def test_both_models_train_as_on_the_cpu(kind, folder):
+def test_training_and_fine_tuning_use_the_device_and_learn_as_on_the_cpu(kind, folder):
     results = measured(kind, "training", folder)
-    assert results.pop("trained there")
-    assert len(results) == 3 and all(value < 1e-3 for value in results.values()), results
+    assert len(results) == 6
+    for name, result in results.items():
+        assert result["devices"] == ["cpu", kind], name
+        # fine-tuning runs on the kernel on a CPU, whose rounding turns the step of the few weights without a gradient
+        assert result["mean"] < 3e-5 if "finetune" in name else result["largest"] < 1e-3, (name, result)

@@ -146,8 +146,7 @@ class Pretended(TorchFunctionMode):
                 if tensors or name in ("tensor", "as_tensor"):
                     self.count("up")
                 return wrapped(self.plain(func, args, kwargs))
-            if target is not None or name != "copy_":
-                return self.plain(func, args, kwargs)
+            return self.plain(func, args, kwargs)
         if name == "_has_compatible_shallow_copy_type":  # asked by Module.to: then it gives parameters new data
             return True
         if name == "numpy":
@@ -323,7 +322,7 @@ def install(kind: str) -> Pretended:
     torch.mps.empty_cache = lambda: None
     real_autocast = torch.autocast
 
-    def autocast(_: str, *args: Any, **kwargs: Any) -> contextlib.AbstractContextManager[Any]:
+    def autocast(device_type: str, *args: Any, **kwargs: Any) -> contextlib.AbstractContextManager[Any]:  # noqa: ARG001
         return real_autocast("cpu", *args, **kwargs)
 
     torch.autocast = autocast

@@ -35,10 +35,13 @@ from image_core.upscalers.seedvr2_planner import SeedVR2Planner  # noqa: E402
 from osediff_video import missing_segments  # noqa: E402
 from tests.support.community_models import compact, write_model  # noqa: E402
 from tests.support.media_files import read  # noqa: E402
+from tests.support.pairs import draw_picture, to_bytes, write_pairs  # noqa: E402
 from tests.support.seedvr2_files import write_seedvr2  # noqa: E402
+from tests.support.tiny_compact import write_clip  # noqa: E402
 from tests.support.tiny_successors import write_adcsr, write_pisa_sr  # noqa: E402
 from tests.support.train_recipes import tiny, tiny_sd21  # noqa: E402
-from train.loop import run as train  # noqa: E402
+from train import loop  # noqa: E402
+from train.settings.recipe import Recipe  # noqa: E402
 from train.state import read_run  # noqa: E402
 
 FP32 = ["--precision", "fp32", "--overwrite"]
@@ -294,28 +297,68 @@ def shortage() -> dict[str, object]:
     return results
 
 
+@contextlib.contextmanager
+def noting_devices() -> Iterator[set[str]]:
+    """Yield the types of the devices that hold the samples and the weights of each step. "auto" finds the GPU."""
+    devices: set[str] = set()
+    take_turns = loop.take_turns
+
+    def note(accelerator, stage, state, config, batch, *more):
+        weights = (weight for module in stage.modules.values() for weight in module.parameters())
+        devices.update(tensor.device.type for tensor in (batch.low, batch.high, *weights))
+        take_turns(accelerator, stage, state, config, batch, *more)
+
+    with patch.object(loop, "take_turns", note), patch("image_core.device.choice.may_have_gpu", lambda: True):
+        yield devices
+
+
 def training(folder: Path, runs: Path) -> dict[str, object]:
-    """Two steps of both models: the largest difference of any weight. runs: an empty folder."""
+    """Two steps of each model: the differences of its weights, and the devices used. runs: an empty folder."""
     results: dict[str, object] = {}
-    prior = tiny(folder, folder / "images", "stage=prior", "loop.steps=1")
-    train(prior, runs / "prior", lambda _: None)
+    images = folder / "images"
+    loop.run(tiny(folder, images, "stage=prior", "loop.steps=1", "loop.device=cpu"), runs / "prior", lambda _: None)
     losses = ("loss.adversarial=0.2", "loss.feature_matching=0.3", "loss.latent=0.1", "loss.balance=true")
     lite = ("loop.steps=2", f"start.prior={(runs / 'prior').as_posix()!r}", "vsd.weight=0.5", *losses)
-    images, warp = folder / "images", ("loop.steps=1", "data.frames=2", "loss.warp=0.5")
+    warp = ("loop.steps=1", "data.frames=2", "loss.warp=0.5")
+    sd21 = ("loop.steps=2", "sd21.gradient_checkpointing=false")  # it would recompute outside the pretence
+    high, low = write_pairs(runs)
+
+    def train(make_recipe: Callable[[str], Recipe]) -> Callable[[str, Path], object]:
+        return lambda device, out: loop.run(make_recipe(f"loop.device={device}"), out, lambda _: None)
+
+    def tune(*words: str) -> Callable[[str, Path], object]:
+        return lambda device, out: call("finetune", *words, "-o", str(out.with_suffix("")), "--device", device)
+
     ways = {
-        "lite": lambda device: tiny(folder, images, *lite, "loop.ema=0.9", device),
-        "warp": lambda device: tiny(folder, images, *warp, device),
-        "sd21": lambda device: tiny_sd21(folder / "base", images, folder, "loop.steps=2", device),
+        "lite": train(lambda device: tiny(folder, images, *lite, "loop.ema=0.9", device)),
+        "warp": train(lambda device: tiny(folder, images, *warp, device)),
+        "sd21": train(lambda device: tiny_sd21(folder / "base", images, folder, *sd21, device)),
+        "finetune pairs": tune(str(high), "--low", str(low), "--model", "lite-x2-fast"),
+        "finetune x4": tune(str(high)),
+        "finetune video": tune(str(write_pan(runs / "pan.mkv")), "--model", "lite-x2-fast"),
     }
-    for name, recipe in ways.items():
+    for name, run in ways.items():
         states = []
+        used = []
         for device in ("cpu", "auto"):
-            train(recipe(f"loop.device={device}"), runs / f"{name}-{device}", lambda _: None)
-            states.append(read_run(runs / f"{name}-{device}")["modules"])
-        pairs = [(one, states[1][module][key]) for module in states[0] for key, one in states[0][module].items()]
-        results[f"train {name}"] = max(float((a.double() - b.double()).abs().max()) for a, b in pairs)
-    results["trained there"] = any("train/loop" in line or "train/" in line for line in transfers())
+            out = runs / f"{name}-{device}.training"
+            with noting_devices() as devices, patch("train.finetune.api.FineTuning.fit_steps", return_value=2):
+                run(device, out)
+            states.append(read_run(out)["modules"])
+            used += devices
+        apart = torch.cat(
+            [
+                (one - states[1][module][key]).abs().flatten()
+                for module in states[0]
+                for key, one in states[0][module].items()
+            ]
+        )
+        results[name] = {"largest": float(apart.max()), "mean": float(apart.mean()), "devices": used}
     return results
+
+
+def write_pan(path: Path) -> Path:
+    return write_clip(path, [to_bytes(np.roll(draw_picture(number // 14), number, 1)) for number in range(42)])
 
 
 PARTS: dict[str, Callable[[], dict[str, object]]] = {

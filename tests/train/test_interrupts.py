@@ -2,16 +2,21 @@
 
 import logging
 import os
+import select
 import signal
 import subprocess
 import sys
-from contextlib import contextmanager
+import time
+from contextlib import contextmanager, suppress
 
+import psutil
 import pytest
 import torch
 
+from image_core.errors import ModelNotFoundError
 from tests.support.train_recipes import ENVIRONMENT, tiny
 from tests.support.training_runs import learnt, quiet, same
+from train.interrupts import GRACE_S
 from train.loop import DivergedError, run
 from train.stages.generator import GeneratorStage
 from train.state import read_run
@@ -56,6 +61,46 @@ def test_the_command_and_its_workers_stop_with_one_line(tmp_path, images, number
     assert process.returncode == 1
     assert "Traceback" not in errors
     assert f"stopped at step {read_run(tmp_path / 'runs/tiny')['step']} of" in errors.splitlines()[-1]
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(os.name == "nt", reason="stops and kills processes")
+@pytest.mark.parametrize("event", ["second Ctrl-C", "killed worker"])
+def test_the_command_exits_while_it_waits_for_a_worker(tmp_path, images, event):
+    tiny(tmp_path, images)
+    settings = (*SHORT, f"data.folder='{images}'", "data.workers=2", "loop.steps=100000")
+    words = [sys.executable, "-m", "osediff_video", "train", "tiny.toml", *(f"--set={one}" for one in settings)]
+    pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
+    with subprocess.Popen(words, cwd=tmp_path, env=ENVIRONMENT, start_new_session=True, **pipes) as process:
+        try:
+            while not process.stdout.readline().startswith("step 2"):
+                assert process.poll() is None
+            workers = [one for one in psutil.Process(process.pid).children() if "spawn_main" in str(one.cmdline())]
+            workers[0].suspend()
+            while select.select([process.stdout], [], [], 3)[0]:  # until the prefetched batches are used up
+                assert os.read(process.stdout.fileno(), 4096)
+            if event == "killed worker":
+                workers[1].kill()
+            else:
+                process.send_signal(signal.SIGINT)
+                time.sleep(GRACE_S + 0.5)
+                process.send_signal(signal.SIGINT)
+            _, errors = process.communicate(timeout=120)
+        finally:
+            with suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
+    assert process.returncode == 1
+    assert "Traceback" not in errors
+    assert "again to resume" in errors.splitlines()[-1]
+
+
+def test_a_gpu_that_cannot_compute_is_passed_over_unless_it_is_named(tmp_path, images, monkeypatch, caplog):
+    monkeypatch.setattr("image_core.device.choice.may_have_gpu", lambda: True)
+    monkeypatch.setattr("image_core.device.choice.find_best_device", lambda: "cuda:99")
+    assert run(tiny(tmp_path, images, *SHORT, "loop.steps=1", "loop.device=auto"), tmp_path / "run", quiet) == 1
+    assert any("using the CPU" in message for message in caplog.messages)
+    with pytest.raises(ModelNotFoundError, match="cuda:99"):
+        run(tiny(tmp_path, images, "loop.device=cuda:99"), tmp_path / "other", quiet)
 
 
 @pytest.mark.parametrize(("bad", "stops"), [({1}, False), ({0, 1, 2, 3, 5}, False), ({1, 2, 3, 4, 5}, True)])

@@ -103,7 +103,7 @@ def test_draws_of_different_purposes_differ():
     assert not torch.equal(one, other) and torch.equal(one, ItemRandom(0, [3, 4], CPU).normal("vsd/noise", (4,)))
 
 
-def test_half_precision_reaches_the_network(tmp_path, images, monkeypatch):
+def test_half_precision_reaches_the_network_where_it_is_native(tmp_path, images, monkeypatch):
     kinds = set()
     real = GeneratorStage.losses
 
@@ -112,10 +112,11 @@ def test_half_precision_reaches_the_network(tmp_path, images, monkeypatch):
         return real(self, turn, batch)
 
     monkeypatch.setattr(GeneratorStage, "losses", losses)
-    for precision in ("float32", "bf16"):
+    for precision, is_native in (("float32", True), ("bf16", True), ("bf16", False)):
+        monkeypatch.setattr("train.device.computes_bf16", lambda _, is_native=is_native: is_native)
         made = tiny(tmp_path, images, f"loop.precision={precision}", "loop.steps=1", "loop.batch=1")
-        run(made, tmp_path / precision, quiet)
-        assert kinds == {precision == "bf16"}
+        run(made, tmp_path / f"{precision}-{is_native}", quiet)
+        assert kinds == {precision == "bf16" and is_native}
         kinds.clear()
 
 

@@ -97,6 +97,7 @@ def learn(places):
             words = [word if "={" in word and "=1.0}" in word else word.format(**names) for word in overrides]
             with pytest.MonkeyPatch.context() as patch:
                 patch.setattr("train.loop.save_checkpoint", lambda content, *_: known.update({overrides: content}))
+                patch.setattr("train.device.computes_bf16", lambda _: True)
                 run(tiny(folder, images, "loop.steps=2", *words), folder / "unwritten", quiet)
             known[overrides] = learnt_parts(known[overrides])
         return known[overrides]

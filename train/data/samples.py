@@ -1,8 +1,10 @@
 """Make training samples: crops of good images or videos, and what a bad camera would have made of them."""
 
 import logging
+import multiprocessing
 import signal
 from collections import abc
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any, Generic, NamedTuple, TypeVar
 
@@ -224,12 +226,19 @@ def collate(samples: list[Sample[str]]) -> Sample[list[str]]:
 
 
 def training_batches(
-    samples: Dataset[Sample[str]], batch: int, first_step: int, workers: int, rank: int = 0, world: int = 1
+    samples: Dataset[Sample[str]],
+    batch: int,
+    first_step: int,
+    workers: int,
+    rank: int = 0,
+    world: int = 1,
+    pins: bool = False,
 ) -> abc.Generator[Sample[list[str]], None, None]:
     """Yield batches from step `first_step` on, in the order of the items: a resumed run reads what it would have read.
 
     Step s takes `batch * world` items from number s * batch * world on; process `rank` of `world` gets its share of
     them, so what a step sees does not depend on the number of processes. Ends before a step that would lack items.
+    pins: the batches go to a CUDA device.
     """
     step = batch * world
     starts = range(first_step * step + rank * batch, len(samples) // step * step, step)  # type: ignore[arg-type]
@@ -240,16 +249,45 @@ def training_batches(
         num_workers=workers,
         worker_init_fn=_prepare_worker,
         collate_fn=collate,
-        pin_memory=torch.cuda.is_available(),
+        pin_memory=pins,
         **options,
     )
     try:
-        yield from loader
+        with iterating(loader) as batches:
+            yield from batches
     except (RecipeError, ReadError) as error:
-        error.__traceback__ = None  # it goes in a circle, and would keep the workers alive
         # a worker sends its whole traceback as words
         message = str(error).rpartition(f"{type(error).__name__}: ")[2].strip()
         raise type(error)(message) from None
+
+
+@contextmanager
+def iterating(loader: DataLoader[Any]) -> abc.Iterator[abc.Iterator[Any]]:
+    """Yield the batches, and end the workers. They ignore SIGTERM, so Python would wait for them forever at exit."""
+    earlier = set(multiprocessing.active_children())
+    with ExitStack() as stack:
+        try:
+            batches = iter(loader)
+        finally:
+            for worker in set(multiprocessing.active_children()) - earlier:
+                stack.callback(worker.kill)
+        if loader.num_workers:
+            stack.callback(batches._shutdown_workers)  # type: ignore[attr-defined]
+        yield batches
+
+
+@contextmanager
+def explaining_killed_workers() -> abc.Iterator[None]:
+    """Raise RecipeError for a loader process that has died, which torch reports wherever the program is."""
+    try:
+        yield
+    except RuntimeError as error:
+        if not str(error).startswith("DataLoader worker"):
+            raise
+        raise RecipeError(
+            "a loader process has ended, perhaps for lack of memory; lower data.workers or data.cache_mb, and run the "
+            "same command again to resume"
+        ) from error
 
 
 def _prepare_worker(worker: int) -> None:  # noqa: ARG001 - the loader passes the number

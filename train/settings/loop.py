@@ -14,8 +14,9 @@ class LoopConfig:
     linear warm-up; the rate stays constant until decay_from_step. optimizer: "adamw", or "muon" for hidden layers.
     precision: "float32" or "bf16" (float16 is left out: the one step multiplies its rounding by 14.65).
 
-    device: "auto" or "cpu". ema: share of the average kept at each step; 0 keeps no average. keep: the last so many
-    checkpoints. *_every: in steps, and after the last one; 0 is never.
+    device: as `--device`; where it has no native bfloat16, float32 is used.
+    ema: share of the average kept at each step; 0 keeps no average. keep: the last so many checkpoints.
+    *_every: in steps, and after the last one; 0 is never.
     keep_best: also keep the checkpoint with the highest held-out PSNR, as best.pt, and export that.
     """
 
@@ -29,7 +30,7 @@ class LoopConfig:
     clip_norm: float = 1.0
     ema: float = 0.0
     precision: Literal["float32", "bf16"] = "float32"
-    device: Literal["auto", "cpu"] = "auto"
+    device: str = "auto"
     seed: int = 0
     checkpoint_every: int = 500
     keep: int = 2
