@@ -18,6 +18,7 @@ from image_core.models.load_generator import load_generator
 from image_core.step import Conditioning
 from train.batch import Batch
 from train.losses.pixel import log_power
+from train.losses.smooth import with_true_smooth_areas
 from train.networks.on_kernel import on_kernel
 from train.settings.recipe import Recipe
 from train.stages.cascade import set_generator_rates
@@ -37,6 +38,17 @@ OVERSHOOT_WEIGHT = 0.2
 
 LEAST_PEAK = 1 / 256
 """Errors count relative to the brightest pixel of a batch, since 16-bit images may use little of their range."""
+
+PLAIN_PX = 32
+PLAIN_RIM_PX = 12
+"""The side of a plain source, and the rim that its edges disturb."""
+
+PATTERN_WEIGHT = 1.0
+FAINT_PATTERN = 0.2
+"""Below so many code values a pattern's gradient fades, so that it does not hide that of the picture."""
+
+LPIPS_CONTRAST = 3.0
+"""Below it, LPIPS would ask for the grain of a sky, and get a hatch."""
 
 
 class TunedModel(nn.Module):
@@ -104,10 +116,29 @@ class TuningStage:
             flow = low[:, first + 1 : end, 3:5, ::2, ::2].flatten(0, 1)
             before = warp(error[:, :-1].flatten(0, 1), flow).unflatten(0, (len(low), -1))
             losses["warp"] = self.weights.warp * log_power(error[:, 1:] - before)
+        chosen = batch.step % len(low)
+        losses["pattern"] = PATTERN_WEIGHT * self.measure_pattern(turn, low[chosen, : end + 1], image.shape[-1], first)
         if self.lpips is not None:  # it costs more than the network, so it sees one sample
-            chosen = batch.step % len(low)
-            losses["lpips"] = self.weights.lpips * self.lpips(image[chosen, -1:], truth[chosen, -1:]).mean()
+            target = truth[chosen, -1:]
+            start = F.interpolate(low[chosen, end - 1 : end, :3], target.shape[-2:])
+            shown = with_true_smooth_areas(image[chosen, -1:], target, start, LPIPS_CONTRAST)
+            losses["lpips"] = self.weights.lpips * self.lpips(shown, target).mean()
         return losses
+
+    def measure_pattern(self, turn: str, low: Tensor, result_px: int, warmup: int) -> Tensor:
+        """Return the pattern that the model draws on a plain frame in one of a sample's colours, in 8-bit code values.
+
+        A network on a coarser grid draws one as soon as its weights move, and the squared error hardly sees it.
+        """
+        scale = result_px // low.shape[-1]
+        pixel = low[:, :, :1, :1].clone()
+        pixel[:, :3] = low[0, :3, :4, :4].mean((1, 2), keepdim=True)
+        pixel[:, 3:5] = 0  # no motion
+        plain = pixel.expand(-1, -1, PLAIN_PX, PLAIN_PX)
+        image = self.modules[turn](plain[None], (scale * PLAIN_PX, scale * PLAIN_PX), warmup)[0, -1]
+        rim = scale * PLAIN_RIM_PX
+        power = (127.5 * image[:, rim:-rim, rim:-rim]).var((1, 2)).mean()
+        return (power + FAINT_PATTERN**2).sqrt() - FAINT_PATTERN
 
     @torch.no_grad()
     def restore(self, low: Tensor, high: Tensor, device: torch.device) -> Tensor:
