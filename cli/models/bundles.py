@@ -8,10 +8,11 @@ from cli.help import OUTPUT, command, option
 from cli.jobs.sources import in_folder
 from cli.models.options import BUNDLE, FORMER, HERE, PARTS, bundle_options
 from cli.printing import say
+from osediff_video.quoting import quote_argument
 
 
 @command("import", former=FORMER)
-@click.argument("file", required=False, metavar="")
+@click.argument("file", required=False, metavar="[BUNDLE]")
 @option(
     PARTS,
     "--base",
@@ -56,7 +57,16 @@ def import_model(
 
     The base is the Stable Diffusion 1.x or 2.x that the weights were trained on: 2.1-base for the published ones.
     AdcSR and SeedVR2 need none.
+
+    With BUNDLE, a folder that `finetune` or `train` has written, install a copy of it under the folder's name.
     """
+    if file and Path(file).is_dir():
+        if any((base, weights, vae, tokenizer, tagger, dape, tiny_decoder, half, merge, prompts)):
+            raise click.UsageError(f"{file} is copied as it is; of the options, only --output applies")
+        import_bundle(Path(file), output)
+        return
+    if file and not Path(file).exists() and not Path(file).suffix:
+        raise click.UsageError(f"{file}: no such folder")
     if file:
         raise click.UsageError(f"a model in one file needs no import: name it where you use it, --model {file}")
     if not weights:
@@ -79,6 +89,13 @@ def import_model(
     extras = {"vae": vae, "tokenizer": tokenizer, "tagger": tagger, "dape": dape, "tiny_decoder": tiny_decoder}
     bundle = import_files(files, base, extras, target, merge=merge, prompts=prompts, half=half)
     say(f"{bundle.path}: ready, use it with --model {bundle.path if output else target.name}")
+
+
+def import_bundle(folder: Path, output: Path | None) -> None:
+    from image_core.models.catalogue import install_bundle
+
+    path = install_bundle(folder, output).path
+    say(f"{path}: ready, use it with --model {quote_argument(str(output or path.name))}")
 
 
 @command(former=FORMER)

@@ -116,7 +116,11 @@ def show(name: str) -> None:
         facts |= {"timestep": config.timestep}
     if bundle.tiny_decoder:
         facts["decoder"] = f"the AutoencoderTiny in {bundle.tiny_decoder}"
-    for line in _lines(facts | config.card, ""):
+    facts |= config.card
+    if "held_out" in facts:  # of `finetune`, whose recipe and scores would bury its verdict
+        facts = {"verdict": facts.pop("measured", None), **facts}
+        facts |= dict.fromkeys(("recipe", "held_out"), f"see {bundle.path / 'bundle.json'}")
+    for line in _lines(facts, ""):
         write(line)
 
 

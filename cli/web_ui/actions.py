@@ -184,6 +184,8 @@ class Actions:
     def remember(self, settings: dict[str, Any], output: str) -> None:
         """Keep the settings for the next start. That serves their output folder and models, if they are served now."""
         models = [one for one in settings.values() if isinstance(one, str) and one.lower().endswith(MODEL_FILES)]
+        if isinstance(model := settings.get("model"), str) and self.folders.serves_bundle(model):
+            models.append(model)
         served_models = list(filter(None, map(self._resolve_served, models)))
         self.queue.memory.store_settings(settings, self._resolve_served(output) if output else "", served_models)
 

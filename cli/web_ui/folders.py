@@ -66,8 +66,14 @@ class Folders:
             return None
         roots = self.roots
         if self.is_personal:  # so that a result's place does not depend on the current folder
-            roots = locate_personal_output(), *self.own, Path(source.anchor)
+            roots = locate_personal_output(), *self.own, source.parent.parent
         return next((root for root in roots if source.is_relative_to(root)), None)
+
+    def find_distinct_root(self, source: Path) -> Path | None:
+        """Return the root that keeps apart sources from folders of one name: outside the user's own, the drive."""
+        root = self.find_root(source)
+        is_outside = self.is_personal and root not in (None, locate_personal_output(), *self.own)
+        return Path(source.anchor) if is_outside else root
 
     def resolve_path(self, words: str) -> Path:
         """Return the absolute path that a user typed, links resolved. Raises MediaError."""
@@ -127,9 +133,16 @@ class Folders:
         return True
 
     def model_files(self) -> list[tuple[str, str]]:
-        """Return name and path of the files of weights that lie in the roots themselves."""
-        visible = (path for root in self.roots for path in sorted(root.glob("[!.]*")))
-        return [(path.name, str(path)) for path in visible if path.suffix.lower() in MODEL_FILES]
+        """Return name and path of the bundles and files of weights directly in the roots and the output folder."""
+        tops = filter(is_present, dict.fromkeys((*self.roots, self.output)))
+        visible = (path for top in tops for path in sorted(top.glob("[!.]*")))
+        return [(path.name, str(path)) for path in visible if path.suffix.lower() in MODEL_FILES or is_bundle(path)]
+
+    def serves_bundle(self, words: str) -> bool:
+        try:
+            return is_bundle(self.readable(words))
+        except MediaError:
+            return False
 
     def names(self) -> list[str]:
         """Return the names in the first root that the path field suggests."""
@@ -137,14 +150,14 @@ class Folders:
         return [name for name in names if not name.endswith((".osediff", *MODEL_FILES))][:MOST_NAMES]
 
     def model(self, words: str) -> str:
-        """Return the model that a user chose: a known name, or the path of a file. Raises OseDiffError."""
+        """Return the model that a user chose: a known name, or the path of a file or bundle. Raises OseDiffError."""
         if words in ("fast", "standard", *AUTOMATIC.values(), "none", *model_names()):
             return words
-        if Path(words).suffix.lower() not in MODEL_FILES:
+        if Path(words).suffix.lower() not in MODEL_FILES and not self.serves_bundle(words):
             if words == Path(words).name and not os.path.lexists(words):  # a name, and no folder outside the roots
                 chosen_model(None, model=words)  # raises as the commands do, with how to download it
             raise MediaError(
-                f"{words}: no such model; expected a name of the list, or a file ({' '.join(MODEL_FILES)})"
+                f"{words}: no such model; expected a name of the list, a bundle, or a file ({' '.join(MODEL_FILES)})"
             )
         return str(self.readable(words))
 
@@ -160,6 +173,10 @@ class Folders:
         """Return a path in the output folder with this name, numbered from 2 if it exists or is reserved."""
         places = (self.writable(f"{stem}{f'_{number}' * (number > 1)}{suffix}") for number in count(1))
         return next(place for place in places if not place.exists() and str(place) not in reserved)
+
+
+def is_bundle(path: Path) -> bool:
+    return os.path.isfile(path / "bundle.json")  # noqa: PTH113 - pathlib raises for a folder of another user
 
 
 def is_private(parts: tuple[str, ...]) -> bool:

@@ -64,6 +64,7 @@ def model_facts(model: ModelInfo) -> dict[str, Any]:
         "job_speed": "1" if model.name in AUTOMATIC.values() else describe_speed(model.name, model.speed),
         "state": name_state(model),
         "reason": model.unavailable or "",
+        "is_own": model.is_own,
         "is_upscaler": model.name != FACES,
         "needs": list_needs(model),
         "caution": UNTESTED if model.untested else "",

@@ -8,7 +8,16 @@ from pathlib import Path
 
 import platformdirs
 
-from image_core.bundle import EMBEDDED, WITHOUT_DIFFUSION, Bundle, BundleConfig, check_presence, read_bundle
+from image_core.bundle import (
+    EMBEDDED,
+    WITHOUT_DIFFUSION,
+    Bundle,
+    BundleConfig,
+    check_presence,
+    new_bundle,
+    read_bundle,
+    verify_bundle,
+)
 from image_core.community.catalogue import COMPACT_ARCHITECTURE, Entry, entries
 from image_core.device.choice import choose_device_name
 from image_core.device.installation import is_small, require_torch
@@ -199,6 +208,36 @@ def best_model(known: Mapping[str, Path], report: Callable[[str], None], device:
                 f"note: {name} is left out: without a GPU it takes minutes for a frame; --model {name} uses it anyway"
             )
     raise CheckpointError(f"{EMBEDDED}: no readable model is left; install the program again")
+
+
+def install_bundle(folder: Path, target: Path | None = None) -> Bundle:
+    """Copy a bundle, by default among the installed models under its folder's name.
+
+    Raises CheckpointError for a damaged one, OutputError if the name is taken.
+    """
+    bundle = read_bundle(folder)
+    verify_bundle(bundle)
+    if target is None:
+        target = models_folder() / folder.resolve().name
+        check_free_name(target.name)
+        target.parent.mkdir(parents=True, exist_ok=True)
+    with new_bundle(target) as part:
+        for name in ("bundle.json", *bundle.config.files):
+            (part / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(folder / name, part / name)
+    return read_bundle(target)
+
+
+def check_free_name(name: str) -> None:
+    """Raise OutputError if a model of this name would hide another one, or be hidden."""
+    from image_core.models.published import KNOWN
+
+    if (models_folder() / name).exists():
+        remove = f"osediff-video models remove {name}"
+        raise OutputError(f"{name}: is installed already; to replace it, first run {remove}")
+    reserved = ("auto", "none", FACES, *AUTOMATIC, *TIERS, *installed(), *entries(), *KNOWN)
+    if name.startswith(".") or name.lower() in reserved:
+        raise OutputError(f"{name}: this name is not free for a model; rename its folder")
 
 
 def remove_model(name: str) -> Path:

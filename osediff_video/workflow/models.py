@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from image_core.arguments import check_arguments
-from image_core.bundle import check_presence
+from image_core.bundle import EMBEDDED, check_presence
 from image_core.callbacks import passing_errors
 from image_core.community.catalogue import Entry, entries, relative_speed
 from image_core.device.installation import is_small, require_torch
@@ -35,6 +35,7 @@ class ModelInfo:
     untested: this program has not been tested with its published weights.
     downloaded_bytes: of a large model that is not installed, what an interrupted download has kept.
     verdict: of the last `verify_model` since it was installed; None if there was none.
+    is_own: it is the user's own, such as a fine-tuned model, and neither bundled nor from the catalogue.
     """
 
     name: str
@@ -50,6 +51,7 @@ class ModelInfo:
     untested: bool = False
     downloaded_bytes: int = 0
     verdict: ModelVerdict | None = None
+    is_own: bool = False
 
 
 @check_arguments
@@ -86,6 +88,7 @@ def describe_installed(name: str) -> ModelInfo:
         relative_speed(name),
         unavailable=None if catalogue.is_runnable(bundle) else NEEDS_TORCH,
         verdict=read_verdict(name),
+        is_own=bundle.path.parent != EMBEDDED and name not in (*entries(), *KNOWN),
     )
 
 

@@ -1,7 +1,10 @@
 """The list of models in a browser: downloads with progress, and several models side by side."""
 
+import shutil
+
 import pytest
 
+from image_core.bundle import EMBEDDED
 from tests.support.browser import (
     LONG_MS,
     box,
@@ -23,6 +26,20 @@ PICTURES = """[...document.querySelectorAll('#view .pane')].filter((pane) => pan
   const video = pane.querySelector('video'), box = video.getBoundingClientRect(), own = pane.getBoundingClientRect();
   return [video.currentTime, box.width, Math.round(box.left - own.left), Math.round(box.top - own.top)].join();
 })"""
+
+
+def test_own_models_are_listed_by_their_names(chromium, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_DATA_HOME", str(tmp_path))
+    (films := tmp_path / "films").mkdir()
+    write_video(films / "clip.mp4", [512 * n for n in range(12)], size=(180, 320))
+    for folder in (films / "my-model", tmp_path / "osediff/models/my-installed"):
+        shutil.copytree(EMBEDDED / "lite-x2-fast", folder)
+    with serving(films, tmp_path) as (served, _), looking(chromium, served) as page:
+        open_source(page, "clip.mp4")
+        for name in ("my-installed", "my-model"):
+            page.locator("[name=model]").select_option(label=name)
+            assert page.locator("[name=model] > option:checked").text_content() == name
+            command_has(page, name)
 
 
 def test_a_model_is_downloaded_compared_and_chosen(chromium, tmp_path, monkeypatch):

@@ -66,17 +66,18 @@ function labelEntry(model) {
   if (model.state === 'unavailable') return `${model.label} (needs torch)`;
   if (model.state === 'damaged') return `${model.label} (damaged)`;
   const { use } = splitDescription(model);
-  const isWellKnown = model.variant || model.is_file || model.label !== model.name;
+  const isWellKnown = model.variant || model.is_file || model.is_own || model.label !== model.name;
   return isWellKnown || !use ? nameOf(model) : `${use} (${model.label})`;
 }
 
-/** Show the main choices, and the others on request. What a preset names has an entry while it is chosen. */
+/** Show the main choices and the user's own models, and the others on request. What a preset names has an entry while it is chosen. */
 function fillList() {
   const select = settings.controls.model.field;
   const entryOf = (model) => [labelEntry(model), model.name];
   const isOffered = (model) => model.state === 'installed' && model.is_upscaler && !model.variant;
-  const main = models.filter((model) => MAIN.includes(model.name)).map(entryOf);
-  const others = models.filter((model) => !MAIN.includes(model.name) && isOffered(model)).map(entryOf);
+  const isMain = (model) => MAIN.includes(model.name) || (model.is_own && isOffered(model));
+  const main = models.filter(isMain).map(entryOf);
+  const others = models.filter((model) => !isMain(model) && isOffered(model)).map(entryOf);
   if (![...main, ...others].some(([, name]) => name === chosen)) {
     main.push(find(chosen) ? entryOf(find(chosen)) : [chosen, chosen]);
   }

@@ -58,7 +58,9 @@ export function showProgress(shares) {
 }
 
 function describeFile([label, name]) {
-  return { name, label, description: 'Your own file', state: 'installed', is_upscaler: true, is_file: true };
+  const isBundle = !/\.(safetensors|pth|onnx)$/i.test(name);
+  const description = isBundle ? 'Your own model' : 'Your own file';
+  return { name, label, description, state: 'installed', is_upscaler: true, is_file: true, is_own: isBundle };
 }
 
 const listAll = () => [...models, ...files];

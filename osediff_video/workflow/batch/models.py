@@ -2,13 +2,15 @@
 
 import math
 from collections.abc import Callable
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager, nullcontext, suppress
+from pathlib import Path
 from typing import Any
 
 import osediff_video.api.loading
 from image_core.arguments import check_arguments
 from image_core.controls import Controls
 from image_core.errors import OseDiffError
+from image_core.models.catalogue import models_folder
 from image_core.options import Engine, Precision, UpscaleOptions
 from image_core.upscalers.interface import Upscaler
 from osediff_video.chain import list_image_stages
@@ -18,6 +20,14 @@ from osediff_video.workflow.batch.task import Task
 
 PER_FILE = ("scale", "strength", "adaptive", "keep_tones", "restore_color", "force_color", *Controls._fields)
 """Options that presets and `restore` vary. Others may decide how a model is loaded."""
+
+
+def stamp_bundle(model: str | Upscaler) -> int | None:
+    """Return when the bundle of a path or an installed name was written: `finetune` may replace it."""
+    for folder in (models_folder() / model, Path(model)) if isinstance(model, str) else ():
+        with suppress(OSError, ValueError):
+            return (folder / "bundle.json").stat().st_mtime_ns
+    return None
 
 
 class ModelCache:
@@ -60,7 +70,7 @@ class ModelCache:
         self._report = report
         arguments = self.backend | backend
         fixed = {name: value for name, value in vars(task.options).items() if name not in PER_FILE}
-        key = task.model, fixed, arguments, bool(task.uncertainty)
+        key = task.model, stamp_bundle(task.model), fixed, arguments, bool(task.uncertainty)
         if self._loaded is None or self._loaded[0] != key:
             self.release()  # two large models may not fit
             try:
@@ -78,7 +88,7 @@ class ModelCache:
         task, report: as for `load`. factor: by which the image is upscaled.
         """
         self._report = report
-        key = task.model, task.options, bool(task.uncertainty), factor
+        key = task.model, stamp_bundle(task.model), task.options, bool(task.uncertainty), factor
         if self._chosen is None or self._chosen[0] != key:
             self._chosen = key, self.load(task, report).for_factor(factor)
         return self._chosen[1]
