@@ -35,7 +35,7 @@ class EarlierResults:
         return self.open_restorer(request).check(build_item(request))
 
     def follow(self, request: Request) -> tuple[Request, RestoreItem]:
-        """Return the request and its checked item, in an earlier output folder if only that has the result.
+        """Return the request and its checked item, in an earlier place if only that has the result.
 
         Raises ValueError.
         """
@@ -47,19 +47,29 @@ class EarlierResults:
         return request, item
 
     def _list_candidates(self, request: Request) -> Iterator[Request]:
-        """Yield the request as it was in other output folders. Earlier releases used the current folder.
-
-        Only the personal web UI looks there, and only while the user has chosen neither a folder nor a name.
-        """
-        is_default = request.output == self.folders.output and not request.is_named
-        if not (self.folders.is_personal and is_default):
+        """Yield the request as it was in other places. Only the personal web UI looks there."""
+        if not self.folders.is_personal:
             return
         source = Path(request.source)
+        for output, root in self._list_places(request):
+            target = find_sources(source, output, root=root)[0].target
+            if target and request.is_named:
+                target = target.with_name(Path(request.target).name)
+            if target and target != Path(request.target) and self.folders.serves(target.resolve()):
+                yield replace(request, restore_into=str(output), target=str(target))
+
+    def _list_places(self, request: Request) -> Iterator[tuple[Path, Path | None]]:
+        """Yield folders of results with their roots. Earlier releases used the current folder, and the whole path.
+
+        Other folders count only while the user has chosen neither a folder nor a name.
+        """
+        source = Path(request.source)
+        roots = dict.fromkeys((self.folders.find_root(source), self.folders.find_distinct_root(source)))
+        yield from ((Path(request.restore_into), root) for root in roots)
+        if request.output != self.folders.output or request.is_named:
+            return
         usual = [folder / FOLDER for folder in (*source.parents, *self.folders.roots)]
         for output in dict.fromkeys((*self.outputs, *usual)):
-            if output == Path(request.restore_into) or not is_present(output):
-                continue
-            root = output.parent if source.is_relative_to(output.parent) else self.folders.find_root(source)
-            target = find_sources(source, output, root=root)[0].target
-            if target and self.folders.serves(target.resolve()):
-                yield replace(request, restore_into=str(output), target=str(target))
+            if output != Path(request.restore_into) and is_present(output):
+                own_roots = [output.parent] if source.is_relative_to(output.parent) else roots
+                yield from ((output, root) for root in own_roots)

@@ -91,8 +91,9 @@ class Start:
     def name_results(self, requests: dict[Path, tuple[Request, OpenFile]]) -> Iterator[Request]:
         """Yield each request with its target. Served files keep their subfolders; dropped ones have none."""
         groups: dict[tuple[str, Path | None], list[Path]] = {}
+        roots = self.choose_roots(list(requests))
         for path, (request, _) in requests.items():
-            groups.setdefault((request.restore_into, self.planner.folders.find_root(path)), []).append(path)
+            groups.setdefault((request.restore_into, roots[path]), []).append(path)
         taken = set[str]()
         for (output, root), paths in groups.items():
             for item in find_sources(paths, output, root=root):
@@ -103,6 +104,18 @@ class Start:
                         request = replace(request, target=str(target.with_stem(item.source.name)), is_named=True)
                     taken.add(request.target)
                     yield request
+
+    def choose_roots(self, sources: Sequence[Path]) -> dict[Path, Path | None]:
+        """Return the folder whose layout each result mirrors. Of folders with one name, the first queued keeps it."""
+        folders = self.planner.folders
+        queued = [Path(entry.request.source) for entry in self.planner.actions.queue.listed()]
+        owners: dict[Path, Path] = {}
+        roots = {}
+        for source in (*queued, *sources):
+            root = folders.find_root(source)
+            is_taken = root and owners.setdefault(source.parent.relative_to(root), root) != root
+            roots[source] = folders.find_distinct_root(source) if is_taken else root
+        return roots
 
     def check(self, request: Request) -> Request | None:
         """Return a request to queue and note its conflict; None if nothing is to be done. Raises OseDiffError."""

@@ -2,6 +2,7 @@
 
 import json
 import random
+import shutil
 import time
 from dataclasses import replace
 from pathlib import Path
@@ -10,14 +11,18 @@ import pytest
 
 from cli.web_ui.actions import Actions
 from cli.web_ui.entries import Entry, locate_entry, read_entries, write_entry
-from cli.web_ui.folders import make_folders, make_personal_folders
+from cli.web_ui.folders import Folders, make_folders, make_personal_folders
 from cli.web_ui.memory import Memory
+from cli.web_ui.planning import Planner
 from cli.web_ui.queue import Queue
 from cli.web_ui.request import Request
+from cli.web_ui.restoring import Start
 from cli.web_ui.serve import add_earlier_places, create_output, keeping_views
 from cli.web_ui.takeover import hash_folders, locate_queues, queue_folder, take_over
-from cli.web_ui.work import Outcome
+from cli.web_ui.work import Outcome, carry_out
+from image_core.models.catalogue import find_model
 from osediff_video import MediaError, OutputError
+from tests.support.pairs import draw_picture, save_picture
 
 
 @pytest.fixture
@@ -144,9 +149,53 @@ def test_a_chosen_model_is_served_again_and_no_other_can_be_remembered(home, mon
         assert (folders.serves(data / "mine.onnx"), folders.serves(data)) == (is_served, False)
 
 
-def test_sources_outside_the_home_folder_keep_their_whole_path(home, monkeypatch):
+def test_a_bundle_is_offered_under_its_name_and_served_again(home, monkeypatch):
+    for folder in ("data/mine", "home/Videos/other", "secret"):
+        shutil.copytree(find_model("fast").path, home.parent / folder)
     monkeypatch.chdir(home.parent / "data")
-    assert make_personal(home).find_root(home.parent / "data/p.jpg") == Path(home.anchor)
+    folders = make_personal(home)
+    assert folders.model_files() == [("mine", str(home.parent / "data/mine")), ("other", str(home / "Videos/other"))]
+    with pytest.raises(MediaError, match="no such model"):
+        folders.model("../secret")
+    queue = Queue(home / "queue", print)
+    chosen = folders.model("mine")
+    Actions(folders, queue).remember({"model": chosen}, "")
+    monkeypatch.chdir(home)
+    assert add_earlier_places(make_personal(home), queue).model(chosen) == chosen
+
+
+def queue_photos(home, queue, *sources):
+    """Return the targets in the queue, below Restored."""
+    (home / "Videos").mkdir(exist_ok=True)
+    files = [{"source": str(source), "controls": {"model": "none"}} for source in sources]
+    assert Start(Planner(Actions(make_personal(home), queue)), "ask").add(files) == {"errors": []}
+    return [Path(entry.request.target).relative_to(home / "Videos/Restored") for entry in queue.listed()]
+
+
+def test_a_source_outside_the_home_folder_keeps_one_folder_unless_that_is_taken(home, monkeypatch):
+    monkeypatch.chdir(home.parent / "data")
+    first, second = (home.parent / "data" / card / "DCIM/p.png" for card in "ab")
+    for number, source in enumerate((first, second)):
+        save_picture(source, draw_picture(number))
+    queue = Queue(home / "queue", print)
+    queue_photos(home, queue, first)
+    assert queue_photos(home, queue, second) == [Path("DCIM/p.png"), second.relative_to(second.anchor)]
+
+
+@pytest.mark.integration
+def test_a_result_under_the_whole_path_of_its_source_still_counts(home, monkeypatch):
+    monkeypatch.chdir(home.parent / "data")
+    source = home.parent / "data/Family/p.png"
+    save_picture(source, draw_picture(0))
+    with monkeypatch.context() as earlier:
+        earlier.setattr(Folders, "find_root", lambda _, path: Path(path.anchor))
+        queue = Queue(home / "old", print)
+        (whole_path,) = queue_photos(home, queue, source)
+    assert carry_out(queue.listed()[0].request, lambda _: None).ok
+    queue = Queue(home / "new", print)
+    queue_photos(home, queue, source)
+    assert carry_out(queue.listed()[0].request, lambda _: None).summary == "finished earlier"
+    assert list(home.rglob("p.png")) == [home / "Videos/Restored" / whole_path]
 
 
 def test_any_damage_to_an_entry_leaves_a_queue_that_can_be_listed(home):
