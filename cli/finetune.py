@@ -20,12 +20,12 @@ from osediff_video.quoting import quote_argument
     TRAINING,
     "--low",
     type=click.Path(path_type=Path),
-    help="Low-quality versions of the same files, by name; their size gives the scale: 1, 2 or 4.",
+    help="Low-quality versions of the same files, by name. They may be 1 to 4.5 times smaller, and slightly cropped.",
 )
 @option(
     TRAINING,
     "--model",
-    help="Model to start from: a bundled one, sd21, or a bundle.  [default: lite-x2 for pairs at x1 or x2, else lite]",
+    help="Model to start from: a bundled one, sd21, or a bundle.  [default: lite-x2 for pairs up to x3, else lite]",
 )
 @option(
     TRAINING,
@@ -35,12 +35,13 @@ from osediff_video.quoting import quote_argument
     show_default=True,
     help="Time for all of it; the schedule is fitted to it.",
 )
-def finetune(high: Path, output: Path, low: Path | None, model: str | None, minutes: float) -> None:
+@option(TRAINING, "--device", default="auto", show_default=True, help="Hardware: cpu, cuda, cuda:1, mps or xpu.")
+def finetune(high: Path, output: Path, low: Path | None, model: str | None, minutes: float, device: str) -> None:
     """Adapt a model to the good images or videos in HIGH, and show whether that helped.
 
     Without --low, the low-quality sources are simulated. Some files or scenes are held out, and the best checkpoint is
     compared with the starting model on them. The folder OUTPUT.training gets pictures of that, and the recipe, which
-    `train` also takes. Run the command again to resume it.
+    `train` also takes. Run the command again to resume it, or with more --minutes to train on.
     """
     if math.isnan(minutes):
         raise click.BadParameter("expected a number", param_hint="'--minutes'")
@@ -58,6 +59,7 @@ def finetune(high: Path, output: Path, low: Path | None, model: str | None, minu
             report=say,
             progress=lambda values: write_line(format_step(values)),
             activity=activity,
+            device=device,
         )
     comparison = result.comparison
     for line in ("", *comparison.format_table(), "", comparison.verdict):
@@ -65,5 +67,6 @@ def finetune(high: Path, output: Path, low: Path | None, model: str | None, minu
     write_line(f"{comparison.pictures[0].parent}: pictures of both models")
     advice = f"use it with --model {quote_argument(str(output))}"
     if not comparison.helped:
-        advice = f"keep using {comparison.start}, or try more material or more --minutes"
+        longer = f"train on with --minutes {2 * minutes:g}"
+        advice = f"keep using {comparison.start}, or {longer}, or try more material with another --output"
     write_line(f"{output}: written from step {result.step} of {result.steps}; {advice}")

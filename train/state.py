@@ -245,6 +245,8 @@ def _check_continues(content: dict[str, Any], recipe: Recipe, items_per_step: in
     then = build(Recipe, content["recipe"], f"{where}: recipe")  # settings younger than the file get their defaults
     old, new = _flat(dataclasses.asdict(then)), _flat(dataclasses.asdict(recipe))
     free = FREE | ({"loop.steps"} if recipe.loop.schedule == "constant" else set())  # else it shapes the learning rate
+    if recipe.model == "finetune" and recipe.loop.steps > then.loop.steps:  # it trains on along the longer schedule
+        free = free | {"loop.steps"}
     if Path(recipe.sd21.base).resolve() == (where.parent.parent / Path(then.sd21.base).name).resolve():
         free = free | {"sd21.base"}  # it lies beside the run, as the demo's does, and has moved with it
     if is_older_run(content):

@@ -118,7 +118,7 @@ def test_every_option_of_train_reaches_the_library(here, monkeypatch):
     before = call()
     assert before["steps"] == 7 and before["minutes"] == float("inf") and before["folder"] == Path("runs/r")
     assert call("--set", "loop.steps=9")["steps"] == 9
-    assert call("--minutes", "2.5")["minutes"] == 2.5
+    assert call("--minutes", "2.5", "--device", "mps")["minutes"] == 2.5
     assert call("--output", "OUT")["folder"] == Path("OUT")
     checked = call("--check")
     assert "checked 1" in checked["said"] and "steps" not in checked
@@ -132,13 +132,13 @@ def test_every_option_of_train_reaches_the_library(here, monkeypatch):
 @pytest.mark.usefixtures("here")
 def test_every_option_of_finetune_reaches_the_library(monkeypatch):
     def stop(high, output, **more):
-        raise OseDiffError(f"{high} {output} {more['low']} {more['model']} {more['minutes']}")
+        raise OseDiffError(f"{high} {output} {more['low']} {more['model']} {more['minutes']} {more['device']}")
 
     monkeypatch.setattr("train.finetune.finetune", stop)
-    assert OPTIONS["finetune"] == {"--output", "--low", "--model", "--minutes"}
-    assert "A B None None 10.0" in invoke("finetune", "A", "-o", "B", code=1)
-    words = ("--low", "C", "--model", "fast", "--minutes", "2.5")
-    assert "A B C fast 2.5" in invoke("finetune", "A", "-o", "B", *words, code=1)
+    assert OPTIONS["finetune"] == {"--output", "--low", "--model", "--minutes", "--device"}
+    assert "A B None None 10.0 auto" in invoke("finetune", "A", "-o", "B", code=1)
+    words = ("--low", "C", "--model", "fast", "--minutes", "2.5", "--device", "mps")
+    assert "A B C fast 2.5 mps" in invoke("finetune", "A", "-o", "B", *words, code=1)
 
 
 def test_no_option_of_eval_is_left_out():

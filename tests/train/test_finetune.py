@@ -2,6 +2,7 @@
 
 import dataclasses
 import json
+import shutil
 from pathlib import Path
 
 import numpy as np
@@ -14,13 +15,14 @@ from cli.main import cli
 from image_core.bundle import read_bundle
 from image_core.errors import CheckpointError, OutputError, RecipeError
 from image_core.images import to_images, to_tensor
+from image_core.models.catalogue import find_model
 from image_core.models.onnx_file import read_plain
-from osediff_video import UpscaleOptions, load_upscaler, upscale_frames, upscale_image
+from osediff_video import ModelCache, Task, UpscaleOptions, list_models, load_upscaler, upscale_frames, upscale_image
 from tests.support.pairs import draw_picture, reduce_picture, save_picture, to_bytes, write_pairs
 from tests.support.tiny_compact import write_clip
 from tests.support.training_runs import quiet
 from train.export import export_run
-from train.finetune import finetune
+from train.finetune import Comparison, finetune
 from train.loop import run
 from train.settings.read import load_recipe
 from train.stages.tuning import load_start
@@ -66,15 +68,15 @@ def compute_psnr(result, truth):
 
 
 def test_pairs_teach_a_model_what_the_default_cannot_do(tmp_path, steps):
-    write_pairs(tmp_path, count=6)
+    write_pairs(tmp_path, count=9)
     steps(24)
     said = command("finetune", "high", "--low", "low", "--model", "lite-x2-fast", "-o", "mine")
     assert all(words in said for words in ("Fine-tuning helped", "bicubic", "starting model", "PSNR"))
     config = read_bundle(Path("mine")).config
     assert (config.scale, config.controls, config.networks) == (2, (), ("network",))
     assert "helped" in config.card["measured"]
-    assert config.card["held_out"]["names"] == ["5"]
-    assert Image.open("mine.training/comparison/01-5.png").width > 2 * 128
+    assert config.card["held_out"]["names"] == ["6", "7", "8"]
+    assert Image.open("mine.training/comparison/01-6.png").width > 2 * 128
 
     unseen = [np.roll(draw_picture(50), 2 * number, 1) for number in range(4)]
     lows = [to_bytes(reduce_picture(picture)) for picture in unseen]
@@ -118,7 +120,7 @@ def test_the_best_checkpoint_is_exported_and_no_gain_is_said_plainly(tmp_path, s
     scores = iter([1.0, 3.0, 2.0, 2.5])
     monkeypatch.setattr("train.stages.tuning.TuningStage.scores", lambda *_: {"held_out/psnr": next(scores)})
     said = command("finetune", "high", "--low", "low", "--model", "lite-x2-fast", "-o", "mine")
-    assert all(words in said for words in ("did not help", "step 2 of 4", "without LPIPS", "extra `train`"))
+    assert all(words in said for words in ("no clear difference", "step 2 of 4", "without LPIPS", "extra `train`"))
     card = read_bundle(Path("mine")).config.card
     assert "did not beat lite-x2-fast" in card["summary"]
     assert not card["held_out"]["helped"]
@@ -130,7 +132,7 @@ def test_a_video_without_pairs_gives_a_multi_frame_model_within_the_time(tmp_pat
     result = finetune("film.mkv", "mine", model="lite-x2-fast", minutes=0.001)
     assert result.steps == 1
     assert load_recipe(result.recipe).data.holdout_frames == {"film.mkv": (14, 28)}
-    assert result.comparison.names == ["film-14"]
+    assert result.comparison.names == ["film-14", "film-20"]
     assert not read_bundle(result.bundle).config.single_frame
 
 
@@ -157,6 +159,92 @@ def test_a_stopped_run_resumes_only_with_its_own_data_and_model(tmp_path, steps)
     assert any("resuming at step 1" in line for line in lines)
 
 
+def test_more_minutes_train_on_and_replace_the_own_result(tmp_path, steps):
+    write_pairs(tmp_path)
+    words = ("finetune", "high", "--low", "low", "--model", "lite-x2-fast", "-o", "mine", "--minutes")
+    steps(2)
+    assert "--minutes 20" in command(*words, 10)
+    first = read_bundle(Path("mine")).config.files
+    assert "more --minutes" in command(*words, 10)
+    assert read_bundle(Path("mine")).config.files == first
+
+    def stop(values):
+        if values["step"] == 3:
+            raise TimeoutError
+
+    steps(6)
+    with pytest.raises(TimeoutError):
+        finetune("high", "mine", low="low", model="lite-x2-fast", minutes=20, progress=stop)
+    assert read_bundle(Path("mine")).config.files == first
+    steps(50)
+    cache = ModelCache()  # as the web UI keeps one
+    task = Task(Path("low/0.png"), Path("0.png"), model="mine")
+    loaded = cache.load(task, print)
+    assert "of 8;" in command(*words, 20)
+    assert read_bundle(Path("mine")).config.files != first
+    assert cache.load(task, print) is not loaded
+    assert sorted(path.name for path in tmp_path.iterdir()) == ["high", "low", "mine", "mine.training"]
+
+    Path("mine.training/plan.json").unlink()  # as release 0.10.0 has left a finished run
+    steps(1)
+    assert "of 9;" in command(*words, 1)
+    Path("mine/notes.txt").write_text("mine")
+    assert "notes.txt" in command(*words, 30, code=1)
+    shutil.rmtree("mine")
+    shutil.copytree(find_model("lite-x2-fast").path, "mine")
+    assert "exists already" in command(*words, 30, code=1)
+
+
+def test_the_result_can_be_shown_and_installed(tmp_path, steps, monkeypatch):
+    monkeypatch.setattr("image_core.models.catalogue.models_folder", lambda: tmp_path / "models")
+    write_pairs(tmp_path)
+    steps(1)
+    result = finetune("high", "mine", low="low", model="lite-x2-fast", device="cpu")
+    shown = command("models", "show", "mine").splitlines()
+    assert shown[0].startswith("verdict: Fine-tuning")
+    assert len(shown) < 30
+    assert "--model mine" in command("models", "import", "mine")
+    assert "models remove mine" in command("models", "import", "mine", code=1)
+    result.bundle.rename("lite")
+    assert "rename" in command("models", "import", "lite", code=1)
+    assert find_model("mine").config == read_bundle(Path("lite")).config
+    assert [model.name for model in list_models() if model.is_own] == ["mine"]
+
+
+def test_a_short_run_draws_no_pattern_on_a_sky(tmp_path, steps):
+    for number in range(4):
+        picture = draw_picture(number)
+        picture[:64] = np.linspace(0.3, 0.4, 64)[:, None, None] + np.random.default_rng(number).random(3) / 2
+        save_picture(tmp_path / f"high/{number}.png", picture)
+    steps(16)
+    finetune("high", "mine")
+    sky = to_bytes(np.linspace([0.35, 0.5, 0.7], [0.45, 0.6, 0.8], 48)[:, None].repeat(48, 1))
+    result = np.float32(upscale_image(sky, model="mine"))[32:160, 32:160]
+    assert result.reshape(128, 16, 8, 3).mean((0, 1)).std(0).max() < 0.15
+
+
+@pytest.mark.parametrize(
+    ("gains", "ssim_gain", "outcome"),
+    [
+        ([0.32, -0.21], -0.01, "no clear difference"),
+        ([4, 5], 0.1, "no clear difference"),
+        ([0.1, 0.11, 0.12, 0.1, 0.13, 0.1], 0.01, "no clear difference"),
+        ([2.5, 0.9, 0.4, 0.3, -0.5, -0.4], 0.01, "no clear difference"),
+        ([0.5, 0.6, 0.4, 0.5], -0.01, "no clear difference"),
+        ([0.5, 0.6, 0.4, 0.5], 0.01, "helped"),
+        ([2, 3, 12], 0.01, "helped"),
+        ([-0.5, -0.6, -0.4, -0.5], -0.01, "worse"),
+    ],
+)
+def test_only_a_consistent_gain_that_matters_has_helped(gains, ssim_gain, outcome):
+    start = {"psnr": [30.0] * len(gains), "ssim": [0.8] * len(gains)}
+    tuned = {"psnr": [30.0 + gain for gain in gains], "ssim": [0.8 + ssim_gain] * len(gains)}
+    comparison = Comparison("lite", [], {"starting model": start, "fine-tuned": tuned}, [])
+    assert comparison.outcome == outcome
+    assert outcome in comparison.verdict
+    assert comparison.helped is (outcome == "helped")
+
+
 def test_sd21_is_fine_tuned_from_its_bundle_at_the_scale_of_the_pairs(tmp_path, tiny_bundle, steps):
     write_pairs(tmp_path, count=2)
     steps(1)
@@ -170,6 +258,7 @@ def test_sd21_is_fine_tuned_from_its_bundle_at_the_scale_of_the_pairs(tmp_path, 
     tuned = upscale_image(low, model="mine")
     assert tuned.shape == start.shape
     assert 30 < compute_psnr(tuned, start) < 90  # one step from the model's own adapters
+    assert finetune("high", "mine", low="low", model=tiny_bundle.path, minutes=20).steps == 2
 
 
 @pytest.mark.parametrize(
@@ -183,6 +272,7 @@ def test_sd21_is_fine_tuned_from_its_bundle_at_the_scale_of_the_pairs(tmp_path, 
         ("high --low empty", "no images or videos"),
         ("high --low low --model lite", "for x2 fine-tune lite-x2"),
         ("high --model none", "cannot be fine-tuned"),
+        ("high --device tpu", "device 'tpu' is not known"),
         ("high -o low", "exists already"),
         ("high -o foreign", "holds other work"),
     ],

@@ -17,8 +17,10 @@ from osediff_video.api import upscale_frames, upscale_image
 from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.metrics.image import luma, ssim
 from train.data.tuning.excerpts import DeepClip
-from train.data.tuning.samples import HeldOut, read_held_out
+from train.data.tuning.pairing import Source
+from train.data.tuning.samples import HELD_OUT_CLIPS, HeldOut, read_held_out
 from train.data.tuning.sources import open_sources
+from train.finetune.verdict import LEAST_SAMPLES, Outcome, judge_gains
 from train.losses.shift_tolerant import load_shift_tolerant
 from train.settings.recipe import Recipe
 
@@ -27,13 +29,19 @@ CLIP_PX = 192
 MOST_OUTPUT_PX = 768
 """The compared part of a source, and of its result; a clip's result has half that side."""
 
-CLIP_FRAMES = 12
-LEAST_GAIN_DB = 0.05
+LEAST_CLIP_FRAMES = 6
+MOST_CLIP_FRAMES = 12
 LEAST_LPIPS_PX = 32
 
 BICUBIC, START, TUNED, TRUTH = "bicubic", "starting model", "fine-tuned", "ground truth"
 LABEL_PX = 24
 LEAST_PANEL_PX = 256
+
+HEADLINES = {
+    "helped": "Fine-tuning helped: the model beats {}",
+    "no clear difference": "Fine-tuning did not help: there is no clear difference from {}",
+    "worse": "Fine-tuning did not help: the model is worse than {}",
+}
 
 Scores = dict[str, list[float]]
 """By metric, the value of each held-out image or clip."""
@@ -58,22 +66,29 @@ class Comparison:
         return np.subtract(self.scores[TUNED]["psnr"], self.scores[START]["psnr"]).tolist()
 
     @property
+    def outcome(self) -> Outcome:
+        """Return "helped" or "worse" for a change that is consistent and large enough, else "no clear difference"."""
+        return judge_gains(self.gains_db, self.measure_change("ssim"))
+
+    @property
     def helped(self) -> bool:
-        """Return whether PSNR has risen, both in the median and in the mean."""
-        return bool(min(np.median(self.gains_db), np.mean(self.gains_db)) >= LEAST_GAIN_DB)
+        return self.outcome == "helped"
 
     @property
     def verdict(self) -> str:
         gains = self.gains_db
         better = f"better on {sum(gain > 0 for gain in gains)} of {len(gains)}"
-        figures = f"PSNR {np.median(gains):+.2f} dB in the median, {np.mean(gains):+.2f} in the mean, {better}"
-        if "lpips" in self.scores[TUNED]:
-            before, after = (np.mean(self.scores[model]["lpips"]) for model in (START, TUNED))
-            if (after < before) != self.helped:
-                figures += f"; LPIPS is {'worse' if self.helped else 'better'}, so look at the pictures"
-        if self.helped:
-            return f"Fine-tuning helped: the model beats {self.start} on held-out material ({figures})."
-        return f"Fine-tuning did not help: the model does not beat {self.start} on held-out material ({figures})."
+        figures = [f"PSNR {np.median(gains):+.2f} dB in the median, {np.mean(gains):+.2f} in the mean, {better}"]
+        if len(gains) < LEAST_SAMPLES:
+            figures.append(f"it takes {LEAST_SAMPLES} held-out samples to tell")
+        if self.measure_change("ssim") < 0 < np.mean(gains):
+            figures.append("SSIM is worse")
+        if "lpips" in self.scores[TUNED] and (self.measure_change("lpips") < 0) != self.helped:
+            figures.append(f"LPIPS is {'worse' if self.helped else 'better'}, so look at the pictures")
+        return f"{HEADLINES[self.outcome].format(self.start)} on held-out material ({'; '.join(figures)})."
+
+    def measure_change(self, metric: str) -> float:
+        return float(np.mean(self.scores[TUNED][metric]) - np.mean(self.scores[START][metric]))
 
     def format_table(self) -> list[str]:
         lines = [f"{'held out, mean (median)':<24}" + "".join(f"{name.upper():>18}" for name in self.scores[TUNED])]
@@ -93,14 +108,14 @@ def compare_models(
     """Upscale the held-out material with both models, and write a picture of each part into `folder`."""
     material = open_sources(recipe.data)
     scale = material.scale
-    frames = CLIP_FRAMES if recipe.data.frames > 1 else 1
+    frames = choose_clip_frames(material.held_out) if recipe.data.frames > 1 else 1
     image_px = min(IMAGE_PX, MOST_OUTPUT_PX // scale)
     clip_px = min(CLIP_PX, MOST_OUTPUT_PX // 2 // scale)
     parts = read_held_out(material, recipe.data, frames, image_px, clip_px)
     results = {BICUBIC: [np.stack([resize_bicubic(low, *part.high.shape[1:3]) for low in part.low]) for part in parts]}
     for label, model in ((START, start), (TUNED, str(tuned))):
         activity(f"upscaling the held-out material with {Path(model).name}")
-        results[label] = upscale_parts(parts, model, scale)
+        results[label] = upscale_parts(parts, model, scale, recipe.loop.device)
     activity("comparing the results")
     lpips = find_lpips() if all(min(part.high.shape[1:3]) >= LEAST_LPIPS_PX for part in parts) else None
     scores = {label: score_results(clips, parts, lpips) for label, clips in results.items()}
@@ -113,8 +128,14 @@ def compare_models(
     return Comparison(Path(start).name, names, scores, pictures)
 
 
-def upscale_parts(parts: Sequence[HeldOut], model: str, scale: int) -> list[DeepClip]:
-    upscaler = load_upscaler(model, UpscaleOptions(scale))
+def choose_clip_frames(held_out: Sequence[Source]) -> int:
+    """Return the length of the compared clips. Of little material they are shorter, so that there are enough."""
+    total = sum(len(source.frames or ()) for source in held_out)
+    return min(MOST_CLIP_FRAMES, max(LEAST_CLIP_FRAMES, total // HELD_OUT_CLIPS))
+
+
+def upscale_parts(parts: Sequence[HeldOut], model: str, scale: int, device: str) -> list[DeepClip]:
+    upscaler = load_upscaler(model, UpscaleOptions(scale), device=device)
     results = []
     for part in parts:
         if len(part.low) > 1:

@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
 import tomlkit
 
@@ -38,6 +39,8 @@ def compose_recipe(template: str, tables: Tables) -> str:
     text = read_text(SHIPPED / f"{template}.toml")
     document = tomlkit.parse(text[text.index("\nname = ") :])
     for name, keys in tables.items():
+        if name not in document and all(value is None for value in keys.values()):
+            continue
         table = document.setdefault(name, {})
         for key, value in keys.items():
             if value is None:
@@ -61,16 +64,29 @@ def write_recipe(path: Path, text: str) -> None:
         raise RecipeError(f"{path}: a path is not valid Unicode, which a recipe cannot hold; rename it") from error
 
 
-def with_steps(tables: Tables, steps: int) -> Tables:
-    """Return the settings with a schedule of so many steps."""
+def list_settings(stored: dict[str, Any]) -> Tables:
+    """Return the tables that make a shipped recipe the one of a checkpoint."""
+    recipe = dataclasses.asdict(build(Recipe, stored, "the checkpoint's recipe"))
+    usual = dataclasses.asdict(Recipe())
+    tables = {name: keys for name, keys in recipe.items() if isinstance(keys, dict)}
+    tables["data"]["most_bad"] = None  # release 0.10.0 stored its fixed limit
+    return {
+        name: {key: None if value == usual[name][key] else value for key, value in keys.items()}
+        for name, keys in tables.items()
+    }
+
+
+def with_steps(tables: Tables, steps: int, first_step: int = 0) -> Tables:
+    """Return the settings with a schedule of so many steps, of which those before `first_step` are done."""
     every = math.ceil(steps / VALIDATIONS)
     schedule = {
         "steps": steps,
-        "warmup_steps": min(WARMUP_STEPS, steps // 10),
         "validate_every": every,
         "checkpoint_every": every,
         "log_every": math.ceil(steps / REPORTS),
     }
+    if not first_step:
+        schedule["warmup_steps"] = min(WARMUP_STEPS, steps // 10)
     return tables | {"loop": tables["loop"] | schedule}
 
 

@@ -6,12 +6,12 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-import torch
 
 from image_core.bundle import Bundle
 from image_core.bundle.description import BASE_CONV_IN
 from image_core.compact.photo_estimator import estimate_image_damage
 from image_core.controls import LEAST_DENOISE, Controls, round_controls
+from image_core.device.choice import has_native_bf16
 from image_core.errors import CheckpointError, RecipeError
 from image_core.kinds import STABLE_DIFFUSION
 from image_core.models.base_formats import extract_base
@@ -122,7 +122,7 @@ def choose_lpips(weight: float, survey: Survey) -> dict[str, Any]:
     return {"lpips": weight, "lpips_network": "st-alex"}
 
 
-def choose_sd21_settings(bundle: Bundle, survey: Survey, folder: Path) -> Tables:
+def choose_sd21_settings(bundle: Bundle, survey: Survey, folder: Path, device: str) -> Tables:
     """Return the changes to the recipe `sd21-one-gpu`, and unpack the model into the run folder for it."""
     side = min(SD21_CROP_PX, survey.side_px // SD21_GRID_PX * SD21_GRID_PX)
     if not side:
@@ -131,10 +131,9 @@ def choose_sd21_settings(bundle: Bundle, survey: Survey, folder: Path) -> Tables
     data |= {"crop_px": side, "workers": 0}
     if survey.scale:
         data["enlarge"] = None
-    has_gpu = torch.cuda.is_available()
-    if not has_gpu:
+    if device == "cpu":
         log.error("warning: without a GPU, a step of this model takes minutes; lite and lite-x2 train on a CPU")
-    precision = "bf16" if has_gpu and torch.cuda.is_bf16_supported() else "float32"
+    precision = "bf16" if has_native_bf16(device) else "float32"
     base, weights = unpack_sd21(bundle, folder)
     return {
         "start": {"generator": str(weights)},
