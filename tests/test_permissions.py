@@ -13,7 +13,7 @@ import pytest
 from PIL import Image
 
 from image_core.models import faces
-from image_core.models.catalogue import find_model
+from image_core.models.catalogue import find_model, install_bundle
 from image_core.models.downloads import pull
 from image_core.models.mixing import mix_models
 from image_core.models.official import add_tagger, import_official
@@ -22,7 +22,13 @@ from osediff_video import restore, upscale, upscale_image
 from osediff_video.job.ownership import claim_folder
 from tests.support import seedvr2_files
 from tests.support.media_files import sample_image, write_video
+from tests.support.pairs import write_pairs
 from tests.support.published_files import redirect_downloads
+from tests.support.train_recipes import tiny_sd21, write_images
+from train.demo.base import write_base
+from train.export import export_run
+from train.finetune import finetune
+from train.loop import run
 
 pytestmark = [pytest.mark.integration, pytest.mark.skipif(sys.platform != "linux", reason="reads Linux's ACLs")]
 
@@ -82,8 +88,25 @@ def pull_faces(_, out, get):
     faces.pull_files()
 
 
+def export_sd21(work, out, get):
+    recipe = tiny_sd21(get("tiny_base"), write_images(work / "images"), work, "loop.steps=1")
+    run(recipe, work / "run", lambda _: None)
+    for name in ("exported", "exported.pkl"):
+        export_run(work / "run", recipe, out / name)
+
+
+def fine_tune(work, out, _):
+    high, low = write_pairs(work, count=2)
+    install_bundle(finetune(high, out / "tuned", low=low, model="lite-x2-fast", minutes=0.001).bundle, out / "copy")
+
+
+def write_demo_base(_work, out, _):
+    write_base(out / "base")
+
+
 WRITERS = [
-    make_video, make_frames, make_image, make_report, mix_bundles, import_with_tagger, pull_linked_bundle, pull_faces
+    make_video, make_frames, make_image, make_report, mix_bundles, import_with_tagger, pull_linked_bundle, pull_faces,
+    export_sd21, fine_tune, write_demo_base,
 ]  # fmt: skip
 
 

@@ -2,7 +2,6 @@
 
 import dataclasses
 import shutil
-import tempfile
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -23,6 +22,7 @@ from image_core.models.catalogue import find_model
 from image_core.models.official import import_official
 from image_core.models.official_layout import OfficialWeights, write_official
 from image_core.models.write_bundle import write_bundle
+from image_core.storage.permissions import staging_folder
 from train.card import choose_name, provenance
 from train.data.shots.doubled import find_doubler
 from train.networks.adapters import UNET_PREFIX, VAE_PREFIX, adapters_below, merge_adapters
@@ -113,10 +113,10 @@ def _sd21_bundle(recipe: Recipe, weights: OfficialWeights, out: Path, card: dict
     """Export through the importer, so that what it checks is checked; then record in the bundle where it comes from."""
     if out.exists():
         raise OutputError(f"{out}: exists already; remove it or choose another name for the bundle")
-    with tempfile.TemporaryDirectory(prefix=f".{out.name}.", dir=out.parent) as folder:
-        pickle = Path(folder) / f"{recipe.name}.pkl"
+    with staging_folder(out.parent) as folder:
+        pickle = folder / f"{recipe.name}.pkl"
         write_official(weights, pickle, card)
-        imported = import_official(Path(recipe.sd21.base), pickle, Path(folder) / "bundle", merge=False)
+        imported = import_official(Path(recipe.sd21.base), pickle, folder / "bundle", merge=False)
         card = {**imported.config.card, "summary": SD21_SUMMARY, **card}
         config = dataclasses.replace(imported.config, name=choose_name(recipe, out), licence=SD21_LICENCE, card=card)
         save_config(imported.path, dataclasses.replace(config, scale=scale or config.scale))

@@ -2,7 +2,6 @@
 
 import json
 import string
-import tempfile
 from pathlib import Path
 
 import torch
@@ -14,6 +13,7 @@ from transformers.utils import logging
 from image_core.errors import OutputError
 from image_core.models.base import WEIGHTS
 from image_core.storage.files import replacing
+from image_core.storage.permissions import inherit_permissions, staging_folder
 from train.networks.miniature import TEXT_WIDTH, build_unet, build_vae
 from train.state import averaged, read_run
 
@@ -32,14 +32,15 @@ def write_base(folder: Path) -> None:
     if folder.exists():
         return
     try:
-        with tempfile.TemporaryDirectory(prefix=".base-", dir=folder.parent) as scratch, torch.random.fork_rng([]):
+        with staging_folder(folder.parent) as scratch, torch.random.fork_rng([]):
             torch.manual_seed(0)
-            staged = Path(scratch, "base")
+            staged = scratch / "base"
             _write_text_encoder(staged)
             build_vae().save_pretrained(staged / "vae")
             build_unet().save_pretrained(staged / "unet")
             schedule = DDPMScheduler(TIMESTEPS, beta_start=0.00085, beta_end=LAST_BETA, beta_schedule="scaled_linear")
             schedule.save_pretrained(staged / "scheduler")
+            inherit_permissions(staged)
             staged.rename(folder)
     except OSError as error:
         raise OutputError(f"{folder}: cannot write the demo's base ({error})") from error

@@ -1,12 +1,12 @@
 """Export a generator of the demo as the authors' .pkl, and import that file as a user would."""
 
-import tempfile
 from dataclasses import replace
 from pathlib import Path
 
 from image_core.bundle import read_bundle, save_config
 from image_core.errors import OseDiffError, OutputError
 from image_core.models.official import import_official
+from image_core.storage.permissions import staging_folder
 from train.demo.drawings import TAGS
 from train.export import export_run
 from train.runs import Run
@@ -23,15 +23,15 @@ def export_model(run: Run, folder: Path) -> Path:
     """
     target = folder / MODEL
     check_replaceable(target)
-    with tempfile.TemporaryDirectory(prefix=".export-", dir=folder) as scratch:
-        weights = export_run(run.folder, run.recipe, Path(scratch, WEIGHTS))
-        bundle = import_official(Path(run.recipe.sd21.base), weights, Path(scratch, "demo"), merge=False, prompts=TAGS)
+    with staging_folder(folder) as scratch:
+        weights = export_run(run.folder, run.recipe, scratch / WEIGHTS)
+        bundle = import_official(Path(run.recipe.sd21.base), weights, scratch / "demo", merge=False, prompts=TAGS)
         # AdaIN, the default of sd21, would give the drawings the low contrast of their blurred input
         config = replace(bundle.config, color_fix="none", card=bundle.config.card | {"summary": SUMMARY})
         save_config(bundle.path, config)
         weights.replace(folder / WEIGHTS)
         if target.exists():
-            target.rename(Path(scratch, "old"))
+            target.rename(scratch / "old")
         return bundle.path.rename(target)
 
 
