@@ -2,6 +2,8 @@
 
 import logging
 import re
+import shutil
+from pathlib import Path
 
 import cv2
 import numpy as np
@@ -21,7 +23,7 @@ from train.settings.data import DataConfig
 from train.settings.read import SHIPPED, load_recipe
 
 
-def describe(folder, **more):
+def describe(folder, /, **more):
     return DataConfig(**{"folder": str(folder / "high"), "low": str(folder / "low"), "holdout": 0, **more})
 
 
@@ -267,6 +269,18 @@ def test_videos_may_start_apart_or_be_sped_up(tmp_path, numbers, rate):
 def test_videos_with_other_frames_are_refused_with_the_cause(tmp_path, source, cause):
     with pytest.raises(RecipeError, match=rf"poor\.mp4.*{cause}"):
         open_sources(write_videos(tmp_path, **source))
+
+
+def test_most_videos_of_a_large_set_are_registered_when_they_are_read(tmp_path, monkeypatch):
+    monkeypatch.setattr("train.data.tuning.pairing.CHECKED_PIXELS", 1)
+    data = write_videos(tmp_path, range(25, 80))
+    for folder, video in (("high", data.clips), ("low", data.low)):
+        (tmp_path / folder).mkdir()
+        for name in "ab":
+            shutil.copy(video, tmp_path / folder / f"{name}{Path(video).suffix}")
+    sources = open_sources(describe(tmp_path, folder="", clips=str(tmp_path / "high"))).training
+    (unchecked,) = [source for source in sources if source.registration is None]
+    assert all(measure_shift(read_excerpt(unchecked, first, 3, 2)) < 0.15 for first in (0, 40))
 
 
 def test_a_replaced_shot_between_the_checked_places_is_not_trained_on(tmp_path):

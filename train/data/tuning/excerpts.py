@@ -12,7 +12,7 @@ from image_core.images import ImageArray, to_eight_bit
 from osediff_video.media.reading.bars import find_bars
 from train.data.epochs import choose_file, draw_positions
 from train.data.reader import Reader, UnusableFileError, check_size, read_deep_frames, read_deep_image
-from train.data.tuning.pairing import Source, check_scale, register_images
+from train.data.tuning.pairing import Source, check_scale, register_images, register_late
 from train.data.tuning.resampling import Registration
 from train.data.tuning.sources import Material
 from train.data.tuning.timing import is_in_step
@@ -97,6 +97,10 @@ def list_stretches(source: Source, frames: int) -> list[range]:
 
 def read_excerpt(source: Source, first: int, frames: int, scale: int) -> Excerpt:
     """Read up to so many frames, registered and without a video's black bars. Raises UnusableFileError."""
+    if source.frames and source.low and source.registration is None:
+        source = register_late(source, scale)
+        firsts = source.list_firsts(frames)
+        first = firsts[(first - firsts.start) % len(firsts)]  # the source may start later, or end earlier
     if source.frames is None:
         return read_still(source, scale)
     numbers = range(first, min(first + frames, source.frames.stop))

@@ -1,5 +1,6 @@
 """Register each good file with its partner in `data.low`, choose the scale, and name the pairs that cannot be used."""
 
+import functools
 import logging
 import statistics
 from collections.abc import Callable, Sequence
@@ -12,7 +13,7 @@ import numpy as np
 from image_core.errors import RecipeError
 from image_core.images import ImageArray
 from osediff_video.suffixes import is_video
-from train.data.reader import MOST_BAD_SHARE, Reader, UnusableFileError, read_deep_image
+from train.data.reader import MOST_BAD_SHARE, Reader, UnusableFileError, count_frames, read_deep_image
 from train.data.tuning.names import match_names
 from train.data.tuning.registration import MismatchError, measure_tone_difference, register_frames
 from train.data.tuning.resampling import Registration
@@ -30,7 +31,10 @@ NOTED_TONE_LEVELS = 3.0
 CHECKED_PIXELS = 200e6
 PAIR_PIXELS = 1e5
 BAD_PAIR_PIXELS = 2e6
-"""Images are checked before the first step up to so much work. A pair costs its pixels and a constant."""
+VIDEO_FRAMES = 16
+LEAST_VIDEO_PIXELS = 4e5
+"""Pairs are checked before the first step up to `CHECKED_PIXELS`. An image costs its pixels and a constant, and a video
+as much as so many frames."""
 
 THREADS = 4
 log = logging.getLogger(__name__)
@@ -40,7 +44,7 @@ class Source(NamedTuple):
     """Hold a good file and its partner, if it has one.
 
     frames: the part of a video; None for an image. offset: the partner's number of a frame, less the good file's.
-    registration: None without a partner, and for images that are registered only when they are read.
+    registration: None without a partner, and for a pair that is registered only when it is read.
     """
 
     high: Path
@@ -83,7 +87,9 @@ def find_pairs(data: DataConfig, highs: Sequence[Path], activity: Callable[[str]
                 raise outcome
             if outcome:
                 check_scale(high, low, outcome.registration, scale)
-            sources.append(outcome.source if outcome else Source(high, low))
+                sources.append(outcome.source)
+            else:
+                sources.append(Source(high, low, range(count_frames(high)) if is_video(high) else None))
         except UnusableFileError as error:
             errors.append(error)
     checked = [pair for pair in pairs if choose_scale(pair.registration) >= scale]
@@ -102,23 +108,23 @@ def find_pairs(data: DataConfig, highs: Sequence[Path], activity: Callable[[str]
 def check_pairs(
     partners: Sequence[tuple[Path, Path]], activity: Callable[[str], None]
 ) -> dict[Path, Pair | UnusableFileError]:
-    """Check all videos, and a random choice of images that depends on the files alone, so that a run can resume."""
+    """Check a random choice of the pairs. It depends on the files alone, so that a run can resume."""
     shuffled = [partners[number] for number in np.random.default_rng(0).permutation(len(partners))]
-    shuffled.sort(key=lambda both: not is_video(both[0]))
     outcomes: dict[Path, Pair | UnusableFileError] = {}
     work = 0.0
     threads = ThreadPoolExecutor(THREADS)
     try:
         for (high, _), checked in [(both, threads.submit(check_pair, *both)) for both in shuffled]:
-            if work > CHECKED_PIXELS and not is_video(high):
+            if work > CHECKED_PIXELS:
                 break
             activity(f"checking pair {len(outcomes) + 1} of {len(partners)}")
             try:
                 outcomes[high] = pair = checked.result()
-                work += PAIR_PIXELS + pair.pixels
+                pixels = PAIR_PIXELS + pair.pixels
             except UnusableFileError as error:
                 outcomes[high] = error.with_traceback(None)  # its frames hold both images
-                work += BAD_PAIR_PIXELS
+                pixels = BAD_PAIR_PIXELS
+            work += VIDEO_FRAMES * max(pixels, LEAST_VIDEO_PIXELS) if is_video(high) else pixels
     finally:
         threads.shutdown(cancel_futures=True)
     return {high: outcomes[high] for high, _ in partners if high in outcomes}
@@ -136,6 +142,32 @@ def check_pair(high: Path, low: Path) -> Pair:
         registration = register_images(high, low, truth, image)
         source = Source(high, low, registration=registration)
     return Pair(source, registration, measure_tone_difference(truth, image, registration), truth.size // 3)
+
+
+def register_late(source: Source, scale: int) -> Source:
+    """Return a part of a video pair that was not checked before training. Raises UnusableFileError."""
+    assert source.low is not None
+    assert source.frames is not None
+    changed_ns = source.high.stat().st_mtime_ns, source.low.stat().st_mtime_ns
+    whole = check_video_once(source.high, source.low, changed_ns)
+    if isinstance(whole, str):
+        raise UnusableFileError(whole, source.high)
+    assert whole.frames is not None
+    assert whole.registration is not None
+    check_scale(source.high, source.low, whole.registration, scale)
+    frames = range(max(source.frames.start, whole.frames.start), min(source.frames.stop, whole.frames.stop))
+    if not frames:
+        raise UnusableFileError(f"{source.low}: lacks frame {source.frames.start} of {source.high}", source.high)
+    return whole._replace(frames=frames)
+
+
+@functools.lru_cache(maxsize=4096)
+def check_video_once(high: Path, low: Path, changed_ns: tuple[int, int]) -> Source | str:  # noqa: ARG001 - a key
+    """Return the registered pair, or why it is none."""
+    try:
+        return check_pair(high, low).source
+    except UnusableFileError as error:
+        return str(error)
 
 
 def register_images(high: Path, low: Path, truth: ImageArray, image: ImageArray) -> Registration:
