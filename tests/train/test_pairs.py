@@ -285,7 +285,7 @@ def test_most_videos_of_a_large_set_are_registered_when_they_are_read(tmp_path, 
 
 def test_a_replaced_shot_between_the_checked_places_is_not_trained_on(tmp_path):
     (source,) = open_sources(write_videos(tmp_path, [*range(11), *range(200, 208), *range(19, 80)])).training
-    with pytest.raises(RecipeError, match="out of step"):
+    with pytest.raises(RecipeError, match="parts that differ"):
         read_excerpt(source, 13, 3, 2)
 
 

@@ -111,9 +111,8 @@ def read_excerpt(source: Source, first: int, frames: int, scale: int) -> Excerpt
     registration = Registration(*(span.align(BLOCK_PX) for span in source.registration))
     excerpt = make_paired(highs, lows, registration, scale)
     if not is_in_step(excerpt.high, excerpt.low):  # another cut may differ between the places that were checked
-        raise UnusableFileError(
-            f"{source.low}: is out of step with {source.high} in places, such as frame {first}", source.high
-        )
+        problem = f"the parts that differ from {source.high}, such as its frame {first}"
+        raise UnusableFileError(f"{source.low}: {problem}", source.high)
     return remove_bars(excerpt, scale)
 
 
