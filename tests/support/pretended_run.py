@@ -28,6 +28,7 @@ from PIL import Image  # noqa: E402
 
 from cli.main import cli  # noqa: E402
 from image_core import OSEDiffPipeline  # noqa: E402
+from image_core.compact.step import warp as warp_frames  # noqa: E402
 from image_core.device.offload import Room  # noqa: E402
 from image_core.generator import Generator  # noqa: E402
 from image_core.models.catalogue import EMBEDDED  # noqa: E402
@@ -313,7 +314,7 @@ def noting_devices() -> Iterator[set[str]]:
 
 
 def training(folder: Path, runs: Path) -> dict[str, object]:
-    """Two steps of each model: the differences of its weights, and the devices used. runs: an empty folder."""
+    """Two steps of each model: the largest difference of any weight, and the devices used. runs: an empty folder."""
     results: dict[str, object] = {}
     images = folder / "images"
     loop.run(tiny(folder, images, "stage=prior", "loop.steps=1", "loop.device=cpu"), runs / "prior", lambda _: None)
@@ -327,7 +328,13 @@ def training(folder: Path, runs: Path) -> dict[str, object]:
         return lambda device, out: loop.run(make_recipe(f"loop.device={device}"), out, lambda _: None)
 
     def tune(*words: str) -> Callable[[str, Path], object]:
-        return lambda device, out: call("finetune", *words, "-o", str(out.with_suffix("")), "--device", device)
+        @patch("train.finetune.api.FineTuning.fit_steps", lambda *_: 2)
+        @patch("train.stages.compact.on_kernel", lambda _: warp_frames)  # the kernel's warp approximates its gradient
+        @patch("train.stages.tuning.on_kernel", lambda _: None)
+        def run(device: str, out: Path) -> None:
+            call("finetune", *words, "-o", str(out.with_suffix("")), "--device", device)
+
+        return run
 
     ways = {
         "lite": train(lambda device: tiny(folder, images, *lite, "loop.ema=0.9", device)),
@@ -342,18 +349,12 @@ def training(folder: Path, runs: Path) -> dict[str, object]:
         used = []
         for device in ("cpu", "auto"):
             out = runs / f"{name}-{device}.training"
-            with noting_devices() as devices, patch("train.finetune.api.FineTuning.fit_steps", return_value=2):
+            with noting_devices() as devices:
                 run(device, out)
             states.append(read_run(out)["modules"])
             used += devices
-        apart = torch.cat(
-            [
-                (one - states[1][module][key]).abs().flatten()
-                for module in states[0]
-                for key, one in states[0][module].items()
-            ]
-        )
-        results[name] = {"largest": float(apart.max()), "mean": float(apart.mean()), "devices": used}
+        pairs = [(one, states[1][module][key]) for module in states[0] for key, one in states[0][module].items()]
+        results[name] = max(float((a.double() - b.double()).abs().max()) for a, b in pairs), used
     return results
 
 
