@@ -172,6 +172,15 @@ def test_an_exact_pair_stays_untouched_despite_noise_blur_and_other_tones(seed):
     assert np.array_equal(register_frames([(high, to_bytes(low.clip(0, 1)))]).resample_truth(high, 2), high)
 
 
+def test_a_set_with_mixed_factors_has_the_scale_of_most(tmp_path):
+    for number, width in enumerate((56, 64, 70, 80)):
+        picture = draw_picture(number, 256, 256)
+        save_picture(tmp_path / f"high/{number}.png", picture)
+        save_picture(tmp_path / f"low/{number}.png", resize(picture, (width + 2, width + 2)) / 255)
+    material = open_sources(describe(tmp_path))
+    assert (material.scale, len(material.training)) == (4, 4)
+
+
 def test_other_tones_get_a_note(tmp_path, caplog):
     _, low = write_pairs(tmp_path)
     save_picture(low / "1.png", reduce_picture(draw_picture(1)) ** 1.2)

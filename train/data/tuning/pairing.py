@@ -23,6 +23,9 @@ from train.settings.data import DataConfig
 LEAST_FACTORS = {1: 0.9, 2: 1.4, 4: 3.4}
 """By scale. A good file is rather reduced than upscaled, which would make the ground truth soft."""
 
+LEAST_SHARE = 0.85
+"""Of those factors, for a pair in a set whose scale the others have decided."""
+
 MOST_FACTOR = 4.55
 """On the axis with the smaller one: 4.5, and the rounding of sizes."""
 
@@ -92,7 +95,7 @@ def find_pairs(data: DataConfig, highs: Sequence[Path], activity: Callable[[str]
                 sources.append(Source(high, low, range(count_frames(high)) if is_video(high) else None))
         except UnusableFileError as error:
             errors.append(error)
-    checked = [pair for pair in pairs if choose_scale(pair.registration) >= scale]
+    checked = [pair for pair in pairs if suits_scale(pair.registration, scale)]
     unchecked = len(partners) - len(outcomes)
     expected = len(checked) + unchecked * len(checked) / max(1, len(outcomes))
     if not checked or (data.most_bad is None and expected < (1 - MOST_BAD_SHARE) * len(highs)):
@@ -194,8 +197,12 @@ def choose_scale(registration: Registration) -> int:
     return max(scale for scale, least in LEAST_FACTORS.items() if registration.factor >= least)
 
 
+def suits_scale(registration: Registration, scale: int) -> bool:
+    return registration.factor >= LEAST_SHARE * LEAST_FACTORS[scale]
+
+
 def check_scale(high: Path, low: Path, registration: Registration, scale: int) -> None:
-    if choose_scale(registration) < scale:
+    if not suits_scale(registration, scale):
         problem = f"is only {registration.factor:.2f} times smaller than {high}, and most pairs are for x{scale}"
         raise UnusableFileError(f"{low}: {problem}", high)
 
