@@ -62,16 +62,19 @@ class Calibration(NamedTuple):
 
     limits: each amount alone counts as clean up to its limit; several add up as a vector's components do.
     gains, offsets: of each control, as a linear function of its amount.
+    blur_per_halos: so much of the blur is left for each unit of halos, which sharpening would strengthen.
     """
 
     limits: Controls
     gains: Controls
     offsets: Controls
+    blur_per_halos: float = 0.0
 
     def is_clean(self, found: Controls) -> bool:
         return sum((amount / limit) ** 2 for amount, limit in zip(found, self.limits, strict=True)) <= 1
 
     def controls(self, found: Controls) -> Controls:
+        found = found._replace(deblur=max(0.0, found.deblur - self.blur_per_halos * found.dehalo))
         lines = zip(found, self.gains, self.offsets, strict=True)
         chosen = round_controls(Controls(*(gain * amount + offset for amount, gain, offset in lines)))
         return chosen._replace(denoise=max(chosen.denoise, LEAST_DENOISE))
@@ -79,8 +82,10 @@ class Calibration(NamedTuple):
 
 CALIBRATIONS = {
     "x1": Calibration(Controls(0.2, 0.45, math.inf, 0.57), Controls(1.1, 2, 0, 1), Controls(-0.12, -0.55, 0, -0.1)),
-    "x2": Calibration(Controls(0.1, 0.3, 0.2, 0.58), Controls(0.9, 1.65, 1.1, 1), Controls(0, -0.225, -0.04, -0.1)),
-    "x4": Calibration(Controls(0.1, 0.2, 0.2, 0.32), Controls(1, 1.5, 1, 1), Controls(-0.05, -0.04, -0.15, -0.1)),
+    "x2": Calibration(
+        Controls(0.15, 0.22, 0.13, 0.49), Controls(0.9, 1.25, 0.8, 1), Controls(0, -0.05, 0.01, -0.1), 0.6
+    ),
+    "x4": Calibration(Controls(0.1, 0.2, 0.2, 0.32), Controls(1, 1.6, 1, 1), Controls(-0.05, 0, -0.15, -0.1)),
     "faithful": Calibration(
         Controls(0.16, 0.3, 0.46, 0.62), Controls(1, 1.5, 1.1, 1), Controls(-0.05, -0.1, -0.05, -0.1)
     ),
@@ -88,9 +93,9 @@ CALIBRATIONS = {
 }
 """Fitted by `benchmarks.calibration`: those for video to PSNR and LPIPS, the faithful one to PSNR alone.
 
-Two fitted offsets are replaced by gains: at x2 slight noise stayed, and at x4 a source without blur was sharpened.
-The offset of dehalo at x2 trades PSNR on tape against LPIPS, and that of deblur spares a camera's own softness.
-Its limit of compression is from `benchmarks.network_choice`: below it, twice the time gains about 0.1 dB.
+The rows x2 and x4 were then adjusted with `benchmarks.harm --tuning` and `benchmarks.blind_sheets`: real footage
+needs its slight blur removed, above all at x4. At x2, a gain replaces a fitted offset that left slight noise, and the
+limit of compression lies between most estimates for H.264 at CRF 23 and at 30: restoration takes twice the time.
 x1 is set by hand: without upscaling only clear damage is worth a change, and a camera's halos do not grow.
 The row for images is set by hand too: strong grain has to go completely, but skin soon turns waxy, and sharpening
 alone is the photographer's choice.

@@ -155,7 +155,7 @@ CORE_LAYERS = [
     "controls objections step compat.former compat.bundles",
     "device bundle architecture autoencoder generator pisa_sr unets lora perceptual models.identity",
     "kernel prompts seedvr2",
-    "local_strength compact.doubler compact.shape compact.estimator compact.weights engines.interface",
+    "local_strength compact.doubler compact.shape compact.patches compact.estimator compact.weights engines.interface",
     "compact vulkan engines.choice engines.tuned",
     "models community",
     "engines",

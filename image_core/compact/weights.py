@@ -8,10 +8,11 @@ import numpy as np
 from safetensors import SafetensorError
 from safetensors.numpy import load_file
 
-from image_core.bundle import Bundle, verify_bundle
+from image_core.bundle import EMBEDDED, Bundle, verify_bundle
 from image_core.compact.doubler import Floats
 from image_core.compact.estimator import WEIGHTS, DamageEstimator
 from image_core.compact.shape import CONTROL_WIDTH, CompactShape
+from image_core.compat.bundles import BUNDLED_ESTIMATORS
 from image_core.controls import Controls
 from image_core.errors import CheckpointError
 from image_core.storage.json_file import read_object
@@ -21,6 +22,8 @@ SHAPE = {"width": whole(1, 1024), "layers": whole(0, 64), "coarse_width": whole(
 
 CLEAN, RESTORATION, ESTIMATOR = "network", "restoration", "estimator"
 """The names of a bundle's files. A model with controls has all three."""
+
+ESTIMATOR_FILE = EMBEDDED / "lite-x2" / f"{ESTIMATOR}.safetensors"
 
 
 @dataclass(frozen=True)
@@ -59,7 +62,9 @@ def read_weights(bundle: Bundle, name: str = CLEAN) -> CompactWeights:
 
 def read_estimator(bundle: Bundle) -> DamageEstimator:
     """Read the network that sets the automatic controls. Raises CheckpointError."""
-    return DamageEstimator(read_arrays(bundle.file(f"{ESTIMATOR}.safetensors"), with_biases(WEIGHTS)))
+    path = bundle.file(ESTIMATOR_FILE.name)
+    is_bundled = bundle.config.files.get(path.name) in BUNDLED_ESTIMATORS
+    return DamageEstimator(read_arrays(ESTIMATOR_FILE if is_bundled else path, with_biases(WEIGHTS)))
 
 
 def with_biases(layers: Mapping[str, tuple[int, ...]]) -> dict[str, tuple[int, ...]]:

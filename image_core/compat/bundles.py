@@ -1,12 +1,27 @@
-"""Describe the bundles of releases up to 0.4.0, whose behaviour followed from their names and files."""
+"""Read the bundles of earlier releases. Up to 0.4.0, their behaviour followed from their names and files."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any
 
 from image_core.kinds import CASCADE, KINDS, LITE
 
 PARTNERS = {"lite": "lite-x2", "lite-faithful": "lite-x2-faithful"}
+
+BUNDLED_ESTIMATORS = (
+    "5b61b737c7e2b887c566e2b9c728b301ad118b89b922e2388e4b46ed17ac840b",  # up to 0.10.0
+    "0b7be33ef4d75748cbb1631181cd1f52934cd4c066f52cd8d1272d1f7fafda39",
+)
+"""The SHA-256 of each version of the bundled damage estimator, of which users' bundles hold copies.
+
+It belongs to the method of the automatic controls, not to a model: the newest runs in place of every version, and a
+model keeps its identity, so that its jobs and training runs resume.
+"""
+
+
+def with_first_estimator(files: Mapping[str, str]) -> dict[str, str]:
+    """Return a bundle's hashes by file name, with one hash for every version of the bundled estimator."""
+    return {name: BUNDLED_ESTIMATORS[0] if digest in BUNDLED_ESTIMATORS else digest for name, digest in files.items()}
 
 
 def infer_kind(autoencoder: str, files: Collection[str]) -> str:

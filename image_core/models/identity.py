@@ -6,6 +6,7 @@ from pathlib import PurePosixPath
 
 from image_core.bundle import LIGHT_UNET, Bundle
 from image_core.bundle.description import BASE_CONV_IN
+from image_core.compat.bundles import with_first_estimator
 from image_core.options import INT8_FILE
 from image_core.step import EPSILON
 
@@ -24,12 +25,12 @@ def weights_digest(bundle: Bundle, *, light: bool = True) -> str:
     if bundle.config.pinned:
         numbers["pinned"] = [bundle.config.single_frame, bundle.config.source_chroma]
     if (base := bundle.restoration) and base is not bundle:
-        numbers["setting_of"] = base.config.files
+        numbers["setting_of"] = with_first_estimator(base.config.files)
     tiny = PurePosixPath(bundle.config.tiny_decoder or "tiny_decoder")
     # a tiny decoder is named beside this where it is used
     files = {
         name: digest
-        for name, digest in bundle.config.files.items()
+        for name, digest in with_first_estimator(bundle.config.files).items()
         if name not in (INT8_FILE, BASE_CONV_IN)
         and (light or not name.startswith(f"{LIGHT_UNET}."))
         and tiny not in PurePosixPath(name).parents

@@ -23,7 +23,6 @@ KNOWN_FAILURES = {
     "test_flat_grey_stays_flat[lite-x2-fast-border]": 2,
     "test_degraded_frames_are_no_worse_than_bicubic[lite-x2-fast-grain]": 0.022,
     "test_denoise_0_keeps_grain[0]": 0.4,
-    "test_a_blurred_background_stays_blurred[8]": 1.22,
     "test_black_bars_stay_black[lite-x2-fast]": 5.6,
     "test_no_grid_in_noise[lite-x2-small-weak]": 0.06,
     "test_no_grid_in_noise[lite-x2-small-full]": 0.05,

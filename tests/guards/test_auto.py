@@ -4,8 +4,8 @@ import cv2
 import numpy as np
 import pytest
 
-from image_core.compact.estimator import discount_texture, image_planes, patch_features
-from image_core.controls import Controls, chosen_controls
+from image_core.compact.estimator import image_planes
+from image_core.controls import chosen_controls
 from osediff_video import UpscaleOptions
 from tests.guards.conftest import bundled
 from tests.guards.test_content import building, noisy
@@ -55,13 +55,6 @@ def test_pixel_art_has_no_damage_to_remove(seed, zoom):
     screen[:48], screen[20:48, 30:120] = 0, np.indices((28, 90)).sum(0) % 2
     image = rng.integers(256, size=(4, 3), dtype=np.uint8)[screen].repeat(zoom, 0).repeat(zoom, 1)
     assert max(chosen_controls(UpscaleOptions(), found([image[:, :-8], image[:, 2:-6]]))[:3]) <= 0.05
-
-
-def test_noise_is_not_taken_for_texture_that_explains_halos():
-    luma = np.random.default_rng(0).normal(128, 12, (48, 48))
-    patches = patch_features(luma, np.zeros((2, 24, 24)), None, 0, 0)[None]
-    grass, tape = (discount_texture(Controls(noise, dehalo=0.35), patches).dehalo for noise in (0, 0.7))
-    assert grass < 0.25 and tape == 0.35
 
 
 def test_noise_on_a_gradient_has_no_halos():

@@ -2,12 +2,15 @@
 
 import json
 import shutil
+from dataclasses import replace
 
 import numpy as np
 import pytest
 from safetensors.numpy import load_file, save_file
 
-from image_core.bundle import SINCE_0_5_0, inherit_description, read_bundle, write_config
+from image_core.bundle import SINCE_0_5_0, Bundle, inherit_description, read_bundle, write_config
+from image_core.compact.weights import ESTIMATOR_FILE, read_estimator
+from image_core.compat.bundles import BUNDLED_ESTIMATORS
 from image_core.errors import CheckpointError
 from image_core.models.catalogue import EMBEDDED, find_model
 from image_core.models.identity import weights_digest
@@ -107,3 +110,13 @@ def test_a_bundle_lists_its_controls(tmp_path):
     assert load_upscaler(write_plain(tmp_path / "plain").path).controls == ()
     folder = copy_of("lite-x2-fast", tmp_path / "mine", controls=["denoise"])
     assert read_bundle(folder).config.controls == ("denoise",)
+
+
+def test_a_bundle_with_an_earlier_bundled_estimator_keeps_its_identity_and_runs_the_newest():
+    bundle = find_model("lite-x2")
+    assert bundle.config.files[ESTIMATOR_FILE.name] == BUNDLED_ESTIMATORS[-1]
+    files = bundle.config.files | {ESTIMATOR_FILE.name: BUNDLED_ESTIMATORS[0]}
+    earlier = Bundle(bundle.path / "elsewhere", replace(bundle.config, files=files))
+    own = Bundle(bundle.path, replace(bundle.config, files=files | {ESTIMATOR_FILE.name: 64 * "0"}))
+    assert weights_digest(earlier) == weights_digest(bundle) != weights_digest(own)
+    assert np.array_equal(read_estimator(earlier).arrays["amounts.bias"], read_estimator(bundle).arrays["amounts.bias"])

@@ -8,9 +8,10 @@ import torch
 from safetensors.torch import load_file
 
 from image_core.compact.doubler import FrameInput
-from image_core.compact.estimator import DamageEstimator, best_match, patch_features
+from image_core.compact.estimator import DamageEstimator
 from image_core.compact.network import CompactNetwork
 from image_core.compact.on_torch import TorchDoubler, build_network
+from image_core.compact.patches import best_match, patch_features
 from image_core.compact.step import double
 from image_core.compact.weights import RESTORATION, read_weights
 from image_core.controls import Controls

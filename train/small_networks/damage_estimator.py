@@ -1,14 +1,13 @@
-"""Train the network that sets the automatic controls, on the damaged shots of a recipe.
+"""Train the network that sets the automatic controls, on damaged shots of a recipe's photographs and videos.
 
-python -P -m train.small_networks.damage_estimator RECIPE OUT.safetensors [--set KEY=VALUE]
+python -P -m train.small_networks.damage_estimator RECIPE OUT.safetensors [--set KEY=VALUE] [--start FILE]
 
 The result is the file estimator.safetensors of a bundle.
 """
 
 import argparse
 import sys
-from collections.abc import Sequence
-from itertools import islice
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -19,28 +18,38 @@ from numpy.typing import NDArray
 from safetensors.torch import save
 from torch import Tensor, nn
 
-from image_core.compact.estimator import CONVOLUTIONS, FLOOR, HEADS, LINEAR, PATCH_PX, patch_features
+from image_core.compact.estimator import CONVOLUTIONS, FLOOR, HEADS, LINEAR, WEIGHTS
+from image_core.compact.patches import cut_patches
+from image_core.compact.weights import read_arrays, with_biases
 from image_core.controls import Controls
 from image_core.errors import OseDiffError
 from image_core.storage.files import replacing
 from train.data.shots.compression import Yuv420
-from train.data.shots.damage import damaged
-from train.data.shots.damaged_pool import DamagedPool
-from train.data.shots.doubled import with_full_chroma
+from train.data.shots.pool import ShotPool
 from train.data.shots.samples import planes
 from train.muon import Muon
 from train.settings.read import load_recipe
+from train.small_networks.damage_samples import Sample, draw_sample, draw_scene
 
-TIMES, PATCHES = (0, 4), 6
-"""The frames of a shot that are looked at, the first being a keyframe as at a scene change, and the patches of each."""
+TIMES = (0, 1, 2), (3, 4)
+"""One frame of each group is looked at. The first is a keyframe, as at a scene change."""
 
-BATCH_PATCHES, USED_PATCHES, SINGLE_FRAME_SHARE, HELD_OUT_SHARE = 64, (4, 6, 2), 0.3, 0.04
-"""The steps take so many patches of a frame in turn: small frames have few."""
+CELLS = 2, 3
+PATCHES = 12
+LEAST_PATCHES = 4
 
-QUANTILES = Controls(denoise=0.65, deblur=0.33, dehalo=0.5, deblock=0.55)
+USED_PATCHES = 8, 12, 8
+"""The steps take so many patches of a frame in turn. The sharpest ones come first, and are always among them."""
+
+BATCH_PATCHES = 96
+SINGLE_FRAME_SHARE = 0.2
+HELD_OUT_SHARE = 0.04
+LEARNING_RATE = 1.5e-3
+
+QUANTILES = Controls(denoise=0.5, deblur=0.36, dehalo=0.5, deblock=0.55)
 """Where in doubt, estimates tend to these. A soft scene is not a blurred one, and sharpening it costs most."""
 
-MISSED, NOTICED = Controls(denoise=1.0, dehalo=3.0), 0.2
+MISSED, NOTICED = Controls(denoise=0.5, dehalo=2.5), 0.2
 """Extra weights for missing the first so much of an amount: the network for clean sources would sharpen that damage."""
 
 CHANGE, SIGNED = [8, 9, 10, 11, 17], slice(0, 17)
@@ -81,36 +90,49 @@ class EstimatorNetwork(nn.ModuleDict):
         return self["amounts"](self["hidden"](pooled.flatten(1)).relu())
 
 
-def make_examples(pool: DamagedPool, shots: int, versions: int) -> Examples:
-    """Cut patches from each shot, and from further versions with other damage, which cost less than new scenes."""
-    found = []
-    for number in range(shots):
-        shot, rng = pool[number], np.random.default_rng(number)
-        for version in range(versions if shot.is_measurable else 0):
-            low, controls = damaged(with_full_chroma(shot.high[2:10]), rng) if version else (shot.low, shot.controls)
-            drawn = (draw_patches(low[time : time + 2], rng) for time in TIMES)
-            found += [(patches, np.array(controls, np.float32)) for patches in drawn if patches is not None]
-    return Examples(*(torch.from_numpy(np.stack(part)) for part in zip(*found, strict=True)))
+def draw_samples(pool: ShotPool, numbers: range, versions: int) -> Iterator[Sample]:
+    """Yield several versions of each scene, with different damage: they cost less than new scenes."""
+    other = None
+    for number in numbers:
+        rng = np.random.default_rng((*pool.seed, number))
+        scene = draw_scene(pool, rng)
+        for _ in range(versions):
+            yield draw_sample(scene, scene if other is None else other, pool, rng)
+        other = scene
 
 
-def draw_patches(pair: Yuv420, rng: Generator) -> NDArray[np.float16] | None:
-    """Return the features of patches of the first of two frames; None if it is mostly flat."""
+def make_examples(samples: Iterable[Sample]) -> Examples:
+    rng = np.random.default_rng(0)
+    patches = []
+    amounts = []
+    for sample in samples:
+        for time in map(rng.choice, TIMES):
+            if (found := cut_example(sample.source[time : time + 2])) is not None:
+                patches.append(found)
+                amounts.append(sample.amounts)
+    return Examples(torch.from_numpy(np.stack(patches)), torch.tensor(amounts))
+
+
+def cut_example(pair: Yuv420) -> NDArray[np.float16] | None:
+    """Return the features of patches of the first of two frames, some repeated; None if it is mostly flat."""
     luma, chroma = (plane.astype(np.float32) for plane in planes(pair))
-    grid = 8 if rng.random() < 0.8 else 2  # cropping moves a codec's blocks
-    places = rng.integers((np.array(luma.shape[2:]) - PATCH_PX) // grid + 1, size=(2 * PATCHES, 2)) * grid
-    patches = (patch_features(luma[0, 0], chroma[0], luma[1, 0], *place) for place in places)
-    usable = list(islice((patch for patch in patches if patch is not None), PATCHES))
-    return np.stack(usable).astype(np.float16) if len(usable) == PATCHES else None
+    patches = cut_patches(luma[0, 0], chroma[0], luma[1, 0], CELLS)
+    if patches is None or len(patches) < LEAST_PATCHES:
+        return None
+    return patches[np.arange(PATCHES) % len(patches)].astype(np.float16)
 
 
 def augmented(patches: Tensor, count: int, rng: Generator) -> Tensor:
-    patches = patches[:, rng.permutation(PATCHES)[:count]].float()
+    sharpest = PATCHES // 2
+    chosen = [*range(sharpest), *(sharpest + rng.permutation(PATCHES - sharpest))]
+    patches = patches[:, chosen[:count]].float()
     for one in patches:
-        one[..., SIGNED] *= -1 if rng.random() < 0.25 else 1
+        one[..., SIGNED] *= -1 if rng.random() < 0.2 else 1
         if rng.random() < SINGLE_FRAME_SHARE:
             one[..., CHANGE] = 0
-    if rng.random() < 0.5:  # upside down, also within each cell of 2 x 2 pixels
-        patches = patches.flip(2)[..., [*(channel ^ 2 for channel in range(12)), *range(12, 18)]]
+    for axis, bit in ((2, 2), (3, 1)):
+        if rng.random() < 0.5:  # mirrored, also within each cell of 2 x 2 pixels
+            patches = patches.flip(axis)[..., [*(channel ^ bit for channel in range(12)), *range(12, 18)]]
     return patches
 
 
@@ -125,13 +147,22 @@ def errors_of(estimates: Tensor, controls: Tensor) -> Tensor:
     return (estimates - controls).where(controls > 0, estimates.relu()).abs()
 
 
-def learn(examples: Examples, steps: int) -> EstimatorNetwork:
+def load_network(path: Path | None) -> EstimatorNetwork:
+    """Return a stored network, or a new one. Raises CheckpointError."""
     torch.manual_seed(0)
-    rng, network = np.random.default_rng(0), EstimatorNetwork().to(memory_format=torch.channels_last)
+    network = EstimatorNetwork().to(memory_format=torch.channels_last)
+    if path is not None:
+        arrays = read_arrays(path, with_biases(WEIGHTS))
+        network.load_state_dict({name: torch.from_numpy(array) for name, array in arrays.items()})
+    return network
+
+
+def learn(network: EstimatorNetwork, examples: Examples, steps: int) -> EstimatorNetwork:
+    rng = np.random.default_rng(0)
     optimizer, held_out = Muon(network.parameters(), 0, 0.1), round(HELD_OUT_SHARE * len(examples.controls))
     for step in range(steps):
         for group in optimizer.param_groups:
-            group["lr"] = 2e-3 * min((step + 1) / 50, 1 - step / steps)
+            group["lr"] = LEARNING_RATE * min((step + 1) / 50, 1 - step / steps)
         count = USED_PATCHES[step % len(USED_PATCHES)]
         chosen = rng.integers(held_out, len(examples.controls), size=BATCH_PATCHES // count)
         estimates = network.train()(augmented(examples.patches[chosen], count, rng))
@@ -154,14 +185,17 @@ def main(words: Sequence[str] | None = None) -> None:
     parser.add_argument("recipe", type=Path)
     parser.add_argument("out", type=Path)
     parser.add_argument("--set", action="append", default=[], dest="overrides")
-    parser.add_argument("--shots", type=int, default=2000)
-    parser.add_argument("--versions", type=int, default=4, help="of each shot, with different damage")
+    parser.add_argument("--start", type=Path, help="an estimator to continue")
+    parser.add_argument("--shots", type=int, default=1200)
+    parser.add_argument("--versions", type=int, default=6, help="of each shot, with different damage")
     parser.add_argument("--steps", type=int, default=12000)
     arguments = parser.parse_args(words)
     try:
-        pool = DamagedPool(load_recipe(arguments.recipe, tuple(arguments.overrides)).data)
+        pool = ShotPool(load_recipe(arguments.recipe, tuple(arguments.overrides)).data)
+        network = load_network(arguments.start)
         with replacing(arguments.out) as part:  # first, so that a wrong path costs no time
-            part.write_bytes(stored(learn(make_examples(pool, arguments.shots, arguments.versions), arguments.steps)))
+            examples = make_examples(draw_samples(pool, range(arguments.shots), arguments.versions))
+            part.write_bytes(stored(learn(network, examples, arguments.steps)))
     except (OseDiffError, OSError) as error:
         sys.exit(f"error: {error}")
 

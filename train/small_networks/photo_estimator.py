@@ -17,17 +17,17 @@ import torch
 from numpy.random import Generator
 from torch import Tensor
 
-from image_core.bundle import EMBEDDED
 from image_core.compact.doubler import Floats
-from image_core.compact.estimator import PATCH_PX, WEIGHTS, image_planes, patch_features
-from image_core.compact.weights import ESTIMATOR, read_arrays, with_biases
+from image_core.compact.estimator import image_planes
+from image_core.compact.patches import PATCH_PX, patch_features
+from image_core.compact.weights import ESTIMATOR_FILE
 from image_core.controls import Controls
 from image_core.errors import OseDiffError, RecipeError
 from image_core.storage.files import replacing
 from train.data.files import list_images
 from train.data.reader import read_training_image
 from train.muon import Muon
-from train.small_networks.damage_estimator import EstimatorNetwork, errors_of, stored
+from train.small_networks.damage_estimator import EstimatorNetwork, errors_of, load_network, stored
 from train.small_networks.photo_samples import SOURCE_PX, Picture, Sample, draw_sample
 
 BATCH = 12
@@ -72,9 +72,7 @@ def compute_loss(estimates: Tensor, amounts: Tensor) -> Tensor:
 
 
 def train_network(samples: Sequence[Sample], start: Path, steps: int, rng: Generator) -> EstimatorNetwork:
-    network = EstimatorNetwork().to(memory_format=torch.channels_last)
-    arrays = read_arrays(start, with_biases(WEIGHTS))
-    network.load_state_dict({name: torch.from_numpy(array) for name, array in arrays.items()})
+    network = load_network(start)
     optimizer = Muon(network.parameters(), 0, 0.1)
     errors = []
     for step in range(steps):
@@ -98,7 +96,7 @@ def main(words: Sequence[str] | None = None) -> None:
     parser.add_argument("out", type=Path)
     parser.add_argument("--samples", type=int, default=12000)
     parser.add_argument("--steps", type=int, default=7000)
-    parser.add_argument("--start", type=Path, default=EMBEDDED / "lite-x2" / f"{ESTIMATOR}.safetensors")
+    parser.add_argument("--start", type=Path, default=ESTIMATOR_FILE)
     parser.add_argument("--seed", type=int, default=0)
     arguments = parser.parse_args(words)
     if min(arguments.samples, arguments.steps) < 1:

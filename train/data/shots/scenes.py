@@ -33,19 +33,21 @@ def to_rgb(frames: Frames) -> NDArray[np.uint8]:
     return np.stack([cv2.transform(frame, inverse) for frame in frames])
 
 
-def filmed(image: NDArray[np.uint8], rng: Generator, still: float = 0.12) -> Frames:
-    """Film an image with a hand-held camera. still: probability of a tripod."""
+def filmed(
+    image: NDArray[np.uint8], rng: Generator, still: float = 0.12, view_px: tuple[int, int] = (WIDTH, HEIGHT)
+) -> Frames:
+    """Film an image with a hand-held camera. still: probability of a tripod. view_px: width and height."""
     speed = 0.0 if rng.random() < still else float(rng.choice([0.3, 0.8, 2.0, 5.0]))
     velocity, turn, zoom = rng.normal(0, speed, 2), rng.normal(0, 0.03 * speed), rng.normal(0, 0.001 * speed)
     shake = rng.normal(0, speed * rng.choice([0.0, 0.25]), (FRAMES, 2)).cumsum(0)
     size = np.array(image.shape[1::-1])
-    centre = np.rint(size / 2 + rng.uniform(-0.4, 0.4, 2) * np.maximum(size - (WIDTH, HEIGHT), 0))
+    centre = np.rint(size / 2 + rng.uniform(-0.4, 0.4, 2) * np.maximum(size - view_px, 0))
     frames = []
     for number, time in enumerate(np.arange(FRAMES) - FRAMES // 2):
         view = cv2.getRotationMatrix2D(tuple(centre), turn * time, 1 + zoom * time)
-        view[:, 2] += velocity * time + shake[number] + (WIDTH / 2, HEIGHT / 2) - centre
+        view[:, 2] += velocity * time + shake[number] + np.divide(view_px, 2) - centre
         channels = [
-            cv2.warpAffine(plane, view, (WIDTH, HEIGHT), flags=flags, borderMode=cv2.BORDER_REFLECT)
+            cv2.warpAffine(plane, view, view_px, flags=flags, borderMode=cv2.BORDER_REFLECT)
             for plane, flags in zip(cv2.split(image), (cv2.INTER_LANCZOS4, *[cv2.INTER_CUBIC] * 2), strict=True)
         ]
         frames.append(cv2.merge(channels))

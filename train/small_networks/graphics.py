@@ -1,5 +1,8 @@
 """Draw what must not mislead the estimator: captions, logos, bars, pixel art, and skies without an edge."""
 
+from collections.abc import Sequence
+from pathlib import Path
+
 import cv2
 import numpy as np
 from numpy.random import Generator
@@ -15,8 +18,8 @@ from train.data.shots.scenes import to_yuv
 Bytes = NDArray[np.uint8]
 
 
-def overlaid(shot: Yuv420, rng: Generator) -> Yuv420:
-    """Cover a shot with lettering, logos, bars or a blurred fill, so densely that every patch shows some."""
+def overlaid(shot: Yuv420, fonts: Sequence[Path], rng: Generator) -> Yuv420:
+    """Cover a shot with lettering, logos, bars or a blurred fill, all over the frame."""
     luma, chroma = (plane.astype(np.float32) for plane in planes(shot))
     luma, (height, width), kind = luma[:, 0], luma.shape[2:], rng.choice(5, p=[0.35, 0.2, 0.15, 0.13, 0.17])
     bands = (np.indices((height, width))[int(kind > 2 and rng.random() < 0.6)] % 72 < rng.integers(26, 64)) * 1.0
@@ -24,7 +27,7 @@ def overlaid(shot: Yuv420, rng: Generator) -> Yuv420:
         blur, bands = gaussian(*2 * [rng.uniform(4, 12)]), np.maximum(bands, rng.random() < 0.5)
         luma += bands * (rng.choice([1, 0.7]) * each(luma, blur) - luma)
         return packed(luma, chroma + bands[::2, ::2] * (each(chroma, blur) - chroma))
-    text, is_dark = lettering(height, width, rng), kind > 0 and rng.random() < 0.5
+    text, is_dark = lettering(height, width, fonts, rng), kind > 0 and rng.random() < 0.5
     outline = cv2.dilate(text, np.ones(2 * [rng.choice([1, 3, 3, 5])]))
     discs = np.clip(rng.uniform(8, 22) - np.hypot(*np.indices(text.shape) % 52 - 26), 0, 1)
     layers = [(outline, text), (bands, text * bands), (discs, text * discs), (bands,)][kind]
@@ -37,7 +40,7 @@ def overlaid(shot: Yuv420, rng: Generator) -> Yuv420:
     return packed(luma, chroma)
 
 
-def lettering(height: int, width: int, rng: Generator) -> NDArray[np.float64]:
+def lettering(height: int, width: int, fonts: Sequence[Path], rng: Generator) -> NDArray[np.float64]:
     layer, size = np.zeros((height, width), np.uint8), 9 * 3.5 ** rng.random()
     face, thickness, smoothing = int(rng.integers(8)), int(rng.integers(1, 2 + size / 16)), rng.choice([8, 16, 16])
     for row in range(int(size), height + int(size), int(rng.uniform(1.3 * size, 48))):
@@ -46,7 +49,8 @@ def lettering(height: int, width: int, rng: Generator) -> NDArray[np.float64]:
             cv2.putText(layer, line, (0, row), face, size / 30, 255, thickness, int(smoothing))
         else:
             image = Image.fromarray(layer)
-            ImageDraw.Draw(image).text((0, row - size), line, 255, draw_font((), size, rng), stroke_width=thickness - 1)
+            font = draw_font(fonts, size, rng)
+            ImageDraw.Draw(image).text((0, row - size), line, 255, font, stroke_width=thickness - 1)
             layer = np.array(image)
     return layer / 255
 
