@@ -20,7 +20,7 @@ from osediff_video.plan import VideoPlan
 from osediff_video.resolve.job import resolve_job
 from osediff_video.runner.analysis import Analysis
 from osediff_video.runner.chroma_shift import build_chroma_shift
-from osediff_video.runner.damage import create_tracker
+from osediff_video.runner.damage_tracker import create_tracker
 from osediff_video.runner.fading import create_fading_tracker
 from osediff_video.runner.pipeline import Pipeline
 from osediff_video.runner.prompts import prepare_prompts

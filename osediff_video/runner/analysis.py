@@ -12,7 +12,7 @@ from osediff_video.color.curves import Curves
 from osediff_video.images.edges import fill_transparent
 from osediff_video.plan import VideoPlan
 from osediff_video.prefetch import QUEUE_BYTES, StageHangsError, prefetch
-from osediff_video.runner.damage import DamageTracker
+from osediff_video.runner.damage_tracker import DamageTracker
 from osediff_video.runner.fading import FadingTracker
 from osediff_video.shots.scenes import Scenes
 from osediff_video.sources.bookmarks import Bookmarks

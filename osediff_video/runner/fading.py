@@ -9,7 +9,7 @@ from osediff_video.color.fading import Tones, pool_tones, sample_tones
 from osediff_video.color.reel import Reel
 from osediff_video.job.folder import Job
 from osediff_video.plan import VideoPlan
-from osediff_video.runner.damage import Lookahead
+from osediff_video.runner.lookahead import Lookahead
 from osediff_video.runner.samples import read_samples
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.types import Frame

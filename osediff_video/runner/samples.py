@@ -13,7 +13,6 @@ from osediff_video.media.reading.glimpse import glimpse
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.options import VideoOptions
 from osediff_video.prefetch import parallel_map
-from osediff_video.shots.shot_list import ShotSettings
 from osediff_video.sources.folder import FolderSource
 from osediff_video.stage import Format
 from osediff_video.stages.deinterlace import Deinterlace, uses_network
@@ -35,21 +34,19 @@ FILM_FRAMES = 4
 class PairRepair:
     """Give the damage estimator what the model will see, without a pass over the whole video. Runs on the CPU."""
 
-    def __init__(
-        self, options: VideoOptions | None = None, shots: Sequence[ShotSettings] = (), deinterlacer: str = "network"
-    ) -> None:
-        self.deinterlacer = deinterlacer
-        self.options, self.shots, self.deinterlace = options or VideoOptions(), shots, Deinterlace()
-        every = self.options, *(shot.video(self.options) for shot in shots)
-        self.frames = FILM_FRAMES if any(one.deflicker or one.despot for one in every) else 2
+    def __init__(self, options: VideoOptions | None = None, deinterlacer: str = "network") -> None:
+        options = options or VideoOptions()
+        self.deinterlaces = uses_network(options, deinterlacer)
+        self.deinterlace = Deinterlace()
+        chosen = (Deflicker, options.deflicker), (Despot, options.despot)
+        self.film_stages = [stage for stage, is_on in chosen if is_on]
+        self.frames = FILM_FRAMES if self.film_stages else 2
 
     def __call__(self, sample: Sequence[Frame]) -> list[Frame]:
         """Return the first two of up to `frames` consecutive frames."""
-        entry = sample[0].settings_index
-        options = self.options if entry is None else self.shots[entry].video(self.options)
-        if uses_network(options, self.deinterlacer):
+        if self.deinterlaces:
             sample = list(self.deinterlace.run(iter(sample)))
-        stages = [stage() for stage, is_on in ((Deflicker, options.deflicker), (Despot, options.despot)) if is_on]
+        stages = [stage() for stage in self.film_stages]
         frames = relate_frames(sample) if stages else iter(sample)
         for stage in stages:
             frames = stage.run(frames)

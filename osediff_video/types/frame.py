@@ -64,7 +64,7 @@ class Frame:
     captions: closed captions, three bytes for each pair of characters.
     original: the pixels that the frame was first made with, which `replace` hands on. The encoder takes from them
         what models lose: that a picture is grey, and values outside RGB.
-    damage: what was found in its scene, for the automatic controls; None where nothing is known.
+    damage: what was found in it and the frames around it, for the automatic controls; None where nothing is known.
     index: the number of its source frame, from 0.
     flow: (h, w, 2): by how many pixels right and down each pixel of the source is found in the previous frame. None
         for the first frame of a scene, for a repeated frame, and unless a stage sets `uses_flow`.

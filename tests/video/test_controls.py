@@ -108,19 +108,24 @@ def with_levels(path, levels):
 
 @pytest.mark.integration
 @pytest.mark.parametrize(
-    ("levels", "changes"),
+    ("levels", "is_followed"),
     [
-        ([0.1] * 27 + [0.5] * 21, [32]),
-        ([0.5] * 27 + [0.1] * 21, [32]),
-        ([0.1] * 15 + [0.7] * 7 + [0.1] * 26, []),
-        ([0.3, 0.36, 0.3, 0.24, 0.3] * 10, []),
-        (([0.45] + [0.2] * 15) * 3, []),
+        ([0.1] * 27 + [0.5] * 21, True),
+        ([0.5] * 27 + [0.1] * 21, True),
+        ([0.1] * 15 + [0.7] * 7 + [0.1] * 26, False),
+        ([0.3, 0.36, 0.3, 0.24, 0.3] * 10, False),
+        (([0.45] + [0.2] * 15) * 3, False),
     ],
     ids=["rises", "falls", "flash", "wavers", "keyframes"],
 )
-def test_auto_follows_only_a_lasting_change_of_noise(model, tmp_path, levels, changes):
+def test_auto_follows_only_a_lasting_change_of_noise(model, tmp_path, levels, is_followed):
     frames = frames_of(with_levels(tmp_path / "in.mkv", levels), by_brightness(model), cuts="off")
-    assert (1 + np.flatnonzero(np.diff([frame.damage.denoise for frame in frames]))).tolist() == changes
+    found = [frame.damage.denoise for frame in frames]
+    assert len(set(found[:24])) == len(set(found[39:])) == 1
+    if is_followed:
+        assert found[-1] - found[0] == pytest.approx(levels[-1] - levels[0], abs=0.06)
+    else:
+        assert len(set(found)) == 1
 
 
 def test_the_context_of_a_segment_has_the_noise_of_a_whole_run(model, tmp_path):
@@ -271,3 +276,17 @@ def test_a_control_rises_with_its_damage_without_a_jump(row, name):
 def test_at_x4_ordinary_compression_is_restored():
     """The network for clean sources leaves its edges soft, which shows at this factor."""
     assert chosen_controls(UpscaleOptions(), Controls(deblock=0.4), is_cascade=True).deblock > 0
+
+
+@pytest.mark.integration
+def test_still_regions_are_computed_again_when_the_controls_change(model, tmp_path):
+    frames = np.stack(pan(1, 128, 192) * 44)
+    frames[32:, :8, :8] = 255
+    frames[:32, :8, :8] = 0
+    frames[::2, 8:16, :8] //= 2  # or the frames would only be repeated
+    upscaler = load_upscaler(model, UpscaleOptions(2))
+    upscaler.estimator = lambda luma, *_: Controls(deblur=0.8 if luma[0, 0] < 128 else 0.4)
+    results = frames_of(write_clip(tmp_path / "in.mkv", list(frames), rate=25), upscaler, cuts="off", guard=False)
+    before, after = results[20], results[40]
+    assert (before.damage.deblur, after.damage.deblur) == (0.8, 0.4)
+    assert not np.array_equal(before.image[-64:, -64:], after.image[-64:, -64:])

@@ -53,6 +53,7 @@ class State:
 
     doubled: Doubled
     still: StillBlocks | None
+    controls: dict[str, float]
 
 
 class Restore(Stage):
@@ -112,11 +113,12 @@ class Restore(Stage):
         model, options = self.choose_model(current.frame), self.scenes.at(current.frame).options
         frame = FrameInput(current.luma, current.chroma, previous, ahead, compute_temporal_bias(options), self.buffers)
         double = partial(self.double, model, options)
+        controls = given_controls(model.options)
         try:
             if movement.signature is None:
-                return State(double(frame), None)
-            if last is None or last.still is None or previous is None:
-                return State(double(frame), StillBlocks.start(movement.signature))
+                return State(double(frame), None, controls)
+            if last is None or last.still is None or previous is None or controls != last.controls:
+                return State(double(frame), StillBlocks.start(movement.signature), controls)
             settling = RESTORATION_SETTLING_FRAMES if model.restores else SETTLING_FRAMES
             regions = last.still.choose_regions(movement.signature, settling)
             doubled = (
@@ -124,7 +126,7 @@ class Restore(Stage):
                 if regions is None
                 else double_regions(double, frame, regions, last.doubled, model.is_on_gpu)
             )
-            return State(doubled, last.still)
+            return State(doubled, last.still, controls)
         except NotFiniteError as error:
             raise NotFiniteError(0, describe_place(current.frame, self.source)) from error
 
