@@ -151,6 +151,21 @@ def restoration() -> str:
     return table(["source", "method", *GAIN_TITLES, "worst clip, dB"], body, 2)
 
 
+def tabulate_harm() -> str:
+    """Gains over Lanczos on scenes that mislead the automatic controls."""
+    body = [
+        [
+            f"{CHOICES[row['method']]}, x{row['scale']}",
+            "{mean:+.2f} ({median:+.2f})".format(**row["luma"]),
+            f"{row['worst']:+.2f}",
+            f"{row['lost_blocks']:.2f}",
+            f"{row['most_lost_blocks']:.1f}",
+        ]
+        for row in rows("harm")
+    ]
+    return table(["model", "luma, dB", "worst scene, dB", "blocks that lose 2 dB, %", "most in one scene, %"], body, 1)
+
+
 def small_factors() -> str:
     """Gains over Lanczos on compressed video, by factor."""
     body = [[row["case"], *gains(row, GAINS | {"vmaf": "+.1f"})] for row in rows("small_factors")]
@@ -205,7 +220,7 @@ def encoders() -> str:
 def tabulate_blind_counts() -> str:
     """Each judge's wins, ties and losses against the peer."""
     body = [
-        [f"{title(row['method'])}, x{row['scale']}", *("-".join(map(str, counts)) for counts in row["counts"])]
+        [f"{CHOICES[row['method']]}, x{row['scale']}", *("-".join(map(str, counts)) for counts in row["counts"])]
         for row in rows("blind_counts")
     ]
     return table(["model", "first judge", "second judge"], body)
@@ -295,6 +310,7 @@ TABLES = {
     "encoders": encoders,
     "small_factors": small_factors,
     "restoration": restoration,
+    "harm": tabulate_harm,
     "choices": choices,
     "blind": tabulate_blind_counts,
     "model_choice": tabulate_model_choice,

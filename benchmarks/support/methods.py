@@ -14,7 +14,7 @@ import numpy as np
 import torch
 from safetensors.torch import save_file
 
-from benchmarks.support.stamp import KEY, Scope, digest, stamp
+from benchmarks.support.stamp import ESTIMATORS, KEY, Scope, digest, stamp
 from image_core.community.catalogue import MAIN, entries
 from image_core.community.install import write_bundle
 from image_core.images import ImageArray, resize_bicubic
@@ -48,7 +48,8 @@ def chain_stamp(model: str, scope: Scope = "video", **options: object) -> dict[s
     """Do as `stamp`; a chain of the catalogue also names our networks in it."""
     row, entry = stamp(model, scope, **options), entries().get(model)
     if entry and entry.prefilter:
-        row[KEY]["weights"] |= {name: digest(name) for name in (entry.prefilter, "small_faces", "small_print")}
+        names = entry.prefilter, "small_faces", "small_print", ESTIMATORS[scope]
+        row[KEY]["weights"] |= {name: digest(name) for name in names}
     return row
 
 

@@ -5,6 +5,7 @@ from dataclasses import fields
 from pathlib import Path
 from typing import Any, Literal
 
+from image_core.compact.weights import ESTIMATOR_FILE
 from image_core.models.catalogue import EMBEDDED, find_model
 from image_core.models.identity import weights_digest
 from image_core.options import UpscaleOptions
@@ -16,9 +17,12 @@ KEY, EXTERNAL = "measured_with", "external"
 AUXILIARY = {
     "small_faces": ROOT / "image_core/local_strength/small_faces.safetensors",
     "small_print": ROOT / "image_core/local_strength/small_print.safetensors",
+    "estimator": ESTIMATOR_FILE,
     "photo_estimator": ROOT / "image_core/compact/photo_estimator.safetensors",
 }
-"""Networks that are in no bundle."""
+"""Networks that are no part of a model's identity."""
+
+ESTIMATORS = {"video": "estimator", "image": "photo_estimator"}
 
 IGNORED = UNDECISIVE | {"scale", "draws", "fps", "pipe_format", "detection", "deinterlacer"}
 """Options whose defaults shape no stored result: the sources are progressive files, and are not cropped."""
@@ -37,8 +41,8 @@ def stamp(model: str | Path | None, scope: Scope | None = "video", **options: ob
     names = [str(model) if is_bundled(str(model)) else Path(model).stem]
     if is_bundled(names[0]) and find_model(names[0]).config.kind != "compact":
         names += ["small_faces", "small_print"]
-    if is_bundled(names[0]) and scope == "image":
-        names.append("photo_estimator")
+    if is_bundled(names[0]) and scope:
+        names.append(ESTIMATORS[scope])
     used = {"scope": scope, "defaults": defaults(scope)} if scope else {}
     return {KEY: {"weights": {name: digest(name) for name in names}, "options": options, **used}}
 
