@@ -41,7 +41,7 @@ def finetune(high: Path, output: Path, low: Path | None, model: str | None, minu
 
     Without --low, the low-quality sources are simulated. Some files or scenes are held out, and the best checkpoint is
     compared with the starting model on them. The folder OUTPUT.training gets pictures of that, and the recipe, which
-    `train` also takes. Run the command again to resume it, or with more --minutes to train on.
+    `train` also takes. Run the command again to resume it, or with more minutes to train on.
     """
     if math.isnan(minutes):
         raise click.BadParameter("expected a number", param_hint="'--minutes'")

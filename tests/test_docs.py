@@ -35,6 +35,7 @@ LONGER_PAGES = {"results.md": 4_000}
 FOREIGN_OPTIONS = {
     "--without-shared",
     "--peer",
+    "--tuning",
     "--cache",
     "--cases",
     "--places",

@@ -98,9 +98,16 @@ def test_preview_takes_the_first_video_of_a_folder(here, tapes):
 
 
 def test_frames_beside_a_video_are_still_a_sequence(tapes):
-    shutil.copy("in.png", tapes)
+    for number in range(3):
+        shutil.copy("in.png", tapes / f"{number}.png")
     output = run("probe", tapes, "--model", "none")
     assert output.startswith("note: ") and "24x16 -> 48x32" in output
+
+
+def test_a_cover_image_does_not_make_a_folder_of_videos_a_sequence(tapes):
+    shutil.copy("in.png", tapes)
+    output = run("probe", tapes, "--model", "none")
+    assert "a.mkv" in output and "c.mkv" in output and "24x16 -> 48x32" not in output
 
 
 @pytest.mark.parametrize("command", ["upscale", "probe", "preview"])

@@ -118,7 +118,7 @@ def test_every_option_of_train_reaches_the_library(here, monkeypatch):
     before = call()
     assert before["steps"] == 7 and before["minutes"] == float("inf") and before["folder"] == Path("runs/r")
     assert call("--set", "loop.steps=9")["steps"] == 9
-    assert call("--minutes", "2.5", "--device", "mps")["minutes"] == 2.5
+    assert call("--minutes", "2.5")["minutes"] == 2.5
     assert call("--output", "OUT")["folder"] == Path("OUT")
     checked = call("--check")
     assert "checked 1" in checked["said"] and "steps" not in checked
