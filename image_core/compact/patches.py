@@ -52,8 +52,9 @@ def choose_places(luma: Floats, grid: tuple[int, int]) -> list[Place]:
 
 
 def divide_side(places: int, most: int) -> list[slice]:
-    """Divide the places along a side among cells that are about a patch wide, or wider."""
-    count = min(most, 1 + (places + 2) * BLOCK_PX // PATCH_PX, places)
+    """Divide the places along a side among cells. On a short side their patches overlap, to see all of it."""
+    side_px = PATCH_PX + (places - 1) * BLOCK_PX
+    count = min(most, -(-side_px // PATCH_PX))
     return [slice(start, end) for start, end in pairwise(places * number // count for number in range(count + 1))]
 
 
