@@ -83,7 +83,7 @@ class Calibration(NamedTuple):
 CALIBRATIONS = {
     "x1": Calibration(Controls(0.2, 0.45, math.inf, 0.57), Controls(1.1, 2, 0, 1), Controls(-0.12, -0.55, 0, -0.1)),
     "x2": Calibration(
-        Controls(0.15, 0.22, 0.13, 0.49), Controls(0.9, 1.25, 0.8, 1), Controls(0, -0.05, 0.01, -0.1), 0.6
+        Controls(0.15, 0.22, 0.13, 0.49), Controls(0.9, 1.25, 0.8, 1), Controls(0, -0.05, 0.01, -0.1), 0.33
     ),
     "x4": Calibration(Controls(0.1, 0.2, 0.2, 0.32), Controls(1, 1.6, 1, 1), Controls(-0.05, 0, -0.15, -0.1)),
     "faithful": Calibration(

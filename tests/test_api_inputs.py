@@ -1,5 +1,6 @@
 """Python takes what its users hold: PIL images, grey and RGBA arrays, presets and folders."""
 
+import logging
 import pickle
 from pathlib import Path
 
@@ -129,6 +130,7 @@ def test_a_default_scale_that_overrides_the_models_is_noted(arguments, width, is
 
 @pytest.mark.integration
 def test_without_report_that_note_is_logged(clip, caplog):
+    logging.disable(logging.NOTSET)  # a command in an earlier test may have hidden warnings
     arguments = {"model": "fast", "options": UpscaleOptions(denoise=0.3)}
     load_upscaler(**arguments)
     upscale_frames([RGB], **arguments)

@@ -14,7 +14,7 @@ from osediff_video.planes.picture import convert_for_network, get_planes, get_un
 from osediff_video.runner.samples import PairRepair, read_samples
 from osediff_video.types import Frame, Source
 
-TINY_PIXELS, ERROR_IF_TINY = 15_000, Controls(denoise=0.1, deblur=0.2, dehalo=0.4, deblock=0.6)
+TINY_PIXELS, ERROR_IF_TINY = 15_000, Controls(denoise=0.1, deblur=0.2, dehalo=0.5, deblock=0.6)
 """On the few patches of a smaller frame, the picture itself can pass for so much damage."""
 
 SMALL_PIXELS = 150_000
