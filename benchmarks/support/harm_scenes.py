@@ -127,7 +127,7 @@ class Composer:
         return Scene(transition(*truths, progress), transition(*sources, progress), parts)
 
     def blur_background(self) -> Scene:
-        """Put a sharp subject, of 5 to 25 % of the frame, before a background that is blurred in the truth too."""
+        """Put a sharp subject, of 5 to 25 % of the frame, before a background that the ground truth blurs too."""
         radius = (self.rng.uniform(0.05, 0.25) * WIDTH * HEIGHT / np.pi) ** 0.5
         centre_x, centre_y = self.rng.uniform(0.25, 0.75, 2) * (WIDTH, HEIGHT)
         y, x = np.mgrid[:HEIGHT, :WIDTH]
