@@ -10,7 +10,7 @@ from itertools import pairwise, product
 
 import numpy as np
 
-from image_core.bundle import EMBEDDED, Bundle
+from image_core.bundle import Bundle
 from image_core.community.catalogue import WEAK_DENOISE
 from image_core.community.compact_weights import find_main_file, read_compact
 from image_core.compact.doubler import Doubler
@@ -26,6 +26,7 @@ from image_core.images import Values, check_finite
 from image_core.kernel.binding import Binding
 from image_core.kernel.feedforward import Conv, Feedforward
 from image_core.kernel.generator import ArrayGenerator, stack_arrays
+from image_core.kernel.generator_shape import is_generator_covered
 from image_core.kernel.usable import load_binding
 from image_core.kinds import ONNX
 from image_core.options import UpscaleOptions, diffusion_settings
@@ -161,16 +162,12 @@ def runs_without_torch(options: UpscaleOptions) -> bool:
 
 
 def read_lite_weights(bundle: Bundle) -> tuple[dict[str, Values], dict[str, Values]] | None:
-    """Read the autoencoder and the UNet of a bundle, if it has the architecture of `lite`."""
+    """Read the autoencoder and the UNet of a bundle, if it has the layers of `lite` in widths that fit."""
     if bundle.kind.is_large or bundle.has_light_unet or any(name.startswith("lora.") for name in bundle.config.files):
         return None
-    found = []
-    for name in ("autoencoder.safetensors", "unet.safetensors"):
-        own, known = (read_float_arrays(folder / name) or {} for folder in (bundle.path, EMBEDDED / "lite"))
-        if {key: array.shape for key, array in own.items()} != {key: array.shape for key, array in known.items()}:
-            return None
-        found.append(own)
-    return found[0], found[1]
+    autoencoder = read_float_arrays(bundle.path / "autoencoder.safetensors") or {}
+    unet = read_float_arrays(bundle.path / "unet.safetensors") or {}
+    return (autoencoder, unet) if is_generator_covered(autoencoder, unet) else None
 
 
 def run_in_tiles(
