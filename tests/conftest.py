@@ -72,6 +72,7 @@ def _own_cache(tmp_path_factory):
     cache, state = tmp_path_factory.mktemp("cache"), tmp_path_factory.mktemp("state")
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("platformdirs.user_cache_path", lambda *_, **__: cache)
+        patch.setattr("huggingface_hub.constants.HF_HUB_CACHE", str(cache / "hub"))
         patch.setattr("platformdirs.user_state_path", lambda *_, **__: state)
         patch.setenv("XDG_STATE_HOME", str(state))  # of the processes that tests start
         yield

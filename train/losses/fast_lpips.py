@@ -1,4 +1,4 @@
-"""Compute the shift-tolerant LPIPS faster, for use as a loss. Only its borders differ."""
+"""Compute LPIPS faster, for use as a loss. Only the borders of the shift-tolerant one differ."""
 
 import torch
 from torch import Tensor, nn
@@ -7,6 +7,9 @@ from torch.nn import functional as F
 from image_core.perceptual import Perceptual
 from train.losses.shift_tolerant import BlurPool
 from train.networks.on_kernel import on_kernel
+
+LEAST_POWER = 1e-10
+"""Keeps the gradient finite where no feature fires."""
 
 
 class StridedStem(nn.Module):
@@ -25,8 +28,25 @@ class StridedStem(nn.Module):
         return F.conv2d(blocks.contiguous(memory_format=torch.channels_last), self.weight, self.bias, padding=2)
 
 
+class FastPerceptual(Perceptual):
+    """Expand the squared difference of the normalized features, which takes a third of the passes over them."""
+
+    def compare_features(self, head: nn.Module, first: Tensor, second: Tensor) -> Tensor:
+        weights = next(head.parameters()).flatten()
+        sums = torch.stack([torch.ones_like(weights), weights], 1)
+        first, second = (features.permute(0, 2, 3, 1) for features in (first, second))
+        first_power, first_weighted = ((first * first) @ sums).unbind(-1)
+        second_power, second_weighted = ((second * second) @ sums).unbind(-1)
+        first_scale = (first_power + LEAST_POWER).rsqrt()
+        second_scale = (second_power + LEAST_POWER).rsqrt()
+        squares = first_weighted * first_scale.square() + second_weighted * second_scale.square()
+        products = ((first * second) @ weights) * first_scale * second_scale
+        return (squares - 2 * products).mean((1, 2))
+
+
 def accelerated(distance: Perceptual, device: torch.device) -> Perceptual:
-    """Move a distance to a device, and replace its slow layers in place."""
+    """Return a distance on a device. Its slow layers are replaced in place."""
+    distance = FastPerceptual(distance)
     first = distance.net.slice1
     if isinstance(first[1], BlurPool):
         distance.net.slice1 = nn.Sequential(StridedStem(first[0], first[1]), first[2])
