@@ -64,7 +64,7 @@ RULES = {
         "tests/image_core/test_contours.py::test_an_edge_gets_all_and_irregular_texture_little",
     ),
     "texture": Rule(
-        ["image_core.upscalers.contours.find_texture", "image_core.upscalers.restored.find_texture"],
+        ["image_core.upscalers.contours.find_texture", "image_core.upscalers.chained.find_texture"],
         lambda _own, _small, luma, _denoise: np.zeros_like(luma),
         "tests/image_core/test_contours.py::test_faint_texture_comes_back_unless_the_source_is_noisy",
     ),

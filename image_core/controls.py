@@ -101,6 +101,8 @@ The row for images is set by hand too: strong grain has to go completely, but sk
 alone is the photographer's choice.
 """
 
+USUAL_CALIBRATION = CALIBRATIONS["x2"]
+
 
 def degree(amount: float, limits: tuple[float, float] = DEGREE_LIMITS) -> str:
     return ("slight", "medium", "strong")[bisect(limits, amount)]
@@ -127,18 +129,23 @@ def is_automatic(options: Options) -> bool:
     return len(given_controls(options)) < len(Controls._fields)
 
 
-def choose_calibration(options: Options, is_image: bool, is_cascade: bool) -> Calibration:
-    """Return the row for a source. Where grain is kept it is the faithful one: sharpening would amplify the grain."""
+def choose_calibration(options: Options, is_image: bool, video: Calibration) -> Calibration:
+    """Return the row for a source. Where grain is kept it is the faithful one: sharpening would amplify the grain.
+
+    video: the model's row for a video that it upscales.
+    """
     if given_controls(options).get("denoise") == 0:
         return CALIBRATIONS["faithful"]
     if is_image:
         return CALIBRATIONS["image"]
-    return CALIBRATIONS["x1" if options.scale < 1.25 else "x4" if is_cascade else "x2"]
+    return CALIBRATIONS["x1"] if options.scale < 1.25 else video
 
 
-def chosen_controls(options: Options, found: Controls, is_image: bool = False, is_cascade: bool = False) -> Controls:
+def chosen_controls(
+    options: Options, found: Controls, is_image: bool = False, video: Calibration = USUAL_CALIBRATION
+) -> Controls:
     """Return the options' numbers, and calibrated values for those at auto; all 0 if nothing calls for restoration."""
-    return apply_calibration(choose_calibration(options, is_image, is_cascade), options, found, is_image)
+    return apply_calibration(choose_calibration(options, is_image, video), options, found, is_image)
 
 
 def apply_calibration(calibration: Calibration, options: Options, found: Controls, is_image: bool) -> Controls:
@@ -154,16 +161,16 @@ def apply_calibration(calibration: Calibration, options: Options, found: Control
     return chosen._replace(**given)
 
 
-def describe(options: Options, found: Controls, is_image: bool = False, is_cascade: bool = False) -> str:
+def describe(options: Options, found: Controls, is_image: bool = False, video: Calibration = USUAL_CALIBRATION) -> str:
     """Return what was found and, after `USING`, the flags that repeat the choice, with why the two differ.
 
     Such as "noise 0.5 (strong), blur 0.1 (slight); using: --denoise 0.5 --deblur 0.3 ... (deblur is fixed)".
     """
     amounts = zip(KINDS, found, name_degrees(found, is_image), strict=True)
     words = ", ".join(f"{kind} {amount:g} ({word})" for kind, amount, word in amounts if amount)
-    if choose_calibration(options, is_image, is_cascade).is_clean(found):
+    if choose_calibration(options, is_image, video).is_clean(found):
         words = f"a clean source, with {words}" if words else "a clean source"
-    chosen, given = chosen_controls(options, found, is_image, is_cascade), given_controls(options)
+    chosen, given = chosen_controls(options, found, is_image, video), given_controls(options)
     reasons = [f"{', '.join(given)} {'is' if len(given) == 1 else 'are'} fixed"] if given else []
     # LEAST_DENOISE in place of 0 needs no excuse
     estimate = found._replace(denoise=max(found.denoise, LEAST_DENOISE))._replace(**given)
@@ -175,18 +182,18 @@ def describe(options: Options, found: Controls, is_image: bool = False, is_casca
 
 
 def describe_repairs(
-    options: Options, found: Controls, is_image: bool = False, is_cascade: bool = False, where: str = ""
+    options: Options, found: Controls, is_image: bool = False, video: Calibration = USUAL_CALIBRATION, where: str = ""
 ) -> Remark:
     """Return a job's message on damage; its brief form is like "repairing: strong noise, slight blur".
 
     where: the part of the video, such as " from 3.0 s on".
     """
-    chosen = chosen_controls(options, found, is_image, is_cascade)
+    chosen = chosen_controls(options, found, is_image, video)
     amounts = found._replace(deblock=found.deblock or chosen.deblock)  # see DEBLOCK_ON_GRAIN
     amounts = amounts._replace(**given_controls(options))
     kinds = zip(name_degrees(amounts, is_image), PLAIN_KINDS, amounts, chosen, strict=True)
     repairs = ", ".join(f"{word} {kind}" for word, kind, amount, control in kinds if amount and control)
-    is_clean = choose_calibration(options, is_image, is_cascade).is_clean(found)
+    is_clean = choose_calibration(options, is_image, video).is_clean(found)
     nothing = "nothing, the source looks clean" if is_clean else "nothing with these settings"
-    details = describe(options, found, is_image, is_cascade)
+    details = describe(options, found, is_image, video)
     return Remark(f"found{where}: {details}", f"repairing{where}: {repairs or nothing}")

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from image_core.bundle import EMBEDDED, read_bundle, write_config
 from image_core.errors import CheckpointError, OseDiffError
+from image_core.kinds import CASCADE
 
 
 def embed(export: Path, target: Path) -> None:
@@ -38,7 +39,7 @@ def main() -> None:
     parser.add_argument("export", type=Path)
     parser.add_argument("name", choices=("lite", "lite-faithful", "lite-x2-small"))
     arguments = parser.parse_args()
-    replace_weights = embed if read_bundle(EMBEDDED / arguments.name).is_cascade else embed_restoration
+    replace_weights = embed if read_bundle(EMBEDDED / arguments.name).config.kind == CASCADE else embed_restoration
     try:
         replace_weights(arguments.export, EMBEDDED / arguments.name)
     except OseDiffError as error:

@@ -20,7 +20,7 @@ from image_core.bundle.description import (
 )
 from image_core.compat.bundles import describe_by_name, infer_kind
 from image_core.errors import CheckpointError
-from image_core.kinds import CASCADE, KINDS, LITE, Kind
+from image_core.kinds import KINDS, LITE, Kind
 from image_core.options import OWN_DECODER
 from image_core.storage.files import sha256
 from image_core.storage.json_file import read_object
@@ -55,11 +55,6 @@ class Bundle:
         return (
             self.config.kind == LITE and LIGHT_UNET in self.config.networks and not self.holds("lora.unet.safetensors")
         )
-
-    @property
-    def is_cascade(self) -> bool:
-        """Return whether a compact network runs before the one-step generator."""
-        return self.config.kind == CASCADE
 
     @property
     def restoration(self) -> "Bundle | None":

@@ -22,7 +22,7 @@ from image_core.community.catalogue import COMPACT_ARCHITECTURE, Entry, entries
 from image_core.device.choice import choose_device_name
 from image_core.device.installation import is_small, require_torch
 from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
-from image_core.kinds import Kind
+from image_core.kinds import CASCADE, Kind
 
 MODEL_FILES = (".safetensors", ".sft", ".pth", ".pt", ".ckpt", ".onnx")
 """How models of others are called, which are one file of weights."""
@@ -169,7 +169,7 @@ def require_torch_for_model(name: str) -> None:
 
 def needs_torch(bundle: Bundle) -> bool:
     """Return whether a model needs torch on a CPU too."""
-    if bundle.is_cascade:
+    if bundle.config.kind == CASCADE:
         return bundle.restoration is None and not bundle.config.pinned
     return bundle.kind.needs_torch and bundle.config.card.get("architecture") != COMPACT_ARCHITECTURE
 

@@ -128,7 +128,7 @@ def read_plain(bundle: Bundle) -> nn.Module:
     if bundle.config.kind not in (LITE, CASCADE):
         raise CheckpointError(f"{bundle.config.name}: only small models such as lite and lite-x2 become ONNX")
     embedding = TensorFile(bundle.file("prompts.safetensors"))["0"].float()
-    doubler = read_doubler(bundle) if bundle.is_cascade else None
+    doubler = read_doubler(bundle) if bundle.config.kind == CASCADE else None
     starts_doubled = bundle.restoration is not None or bundle.config.pinned
     return Plain(load_generator(bundle, light=True), embedding, doubler, starts_doubled).eval()
 

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from image_core.bundle import Bundle
 from image_core.capabilities import Capabilities
-from image_core.kinds import COMMUNITY, COMPACT, ONE_STEP, ONNX, PULLED
+from image_core.kinds import CASCADE, COMMUNITY, COMPACT, ONE_STEP, ONNX, PULLED
 from image_core.models.catalogue import NO_MODEL
 from image_core.models.prefilters import NO_PREFILTERS, Prefilters
 
@@ -19,8 +19,8 @@ def read_capabilities(bundle: Bundle, prefilters: Prefilters = NO_PREFILTERS) ->
         name=config.name,
         has_latent=kind.is_diffusion,
         has_detail=not is_compact or prefilters.restorer is not None,
-        has_first_stage=is_compact or bundle.is_cascade or prefilters.restorer is not None,
-        is_cascade=bundle.is_cascade and prefilters.restorer is None,
+        has_first_stage=is_compact or bundle.config.kind == CASCADE or prefilters.restorer is not None,
+        is_cascade=bundle.config.kind == CASCADE and prefilters.restorer is None,
         has_x1_prefilter=prefilters.x1 is not None,
         reads_clips=kind.reads_clips,
         generative=kind.is_large,

@@ -20,9 +20,10 @@ from image_core.objections import judge_backend, judge_options, raise_refusal
 from image_core.options import Engine, Precision, UpscaleOptions, with_defaults
 from image_core.remarks import Remark
 from image_core.upscalers.auto import AutoUpscaler, Candidates
+from image_core.upscalers.chained import AddedDetail
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.load import load_bundle
-from image_core.upscalers.restored import RestoredUpscaler, strip_restoration_options
+from image_core.upscalers.restored import strip_restoration_options
 
 
 @check_arguments
@@ -92,7 +93,7 @@ def load_upscaler(
             same_engine = choice.engine if engine == "torch" or choice.engine == "vulkan" else "auto"
             compact = cast(CompactUpscaler, load_before(str(restorer.path), choice.device, same_precision, same_engine))
             second, announcement = load_choice(choice, strip_restoration_options(settings), report)
-            upscaler = RestoredUpscaler(compact, second, with_defaults(settings, compact.defaults), is_cascade=False)
+            upscaler = AddedDetail(compact, second, with_defaults(settings, compact.defaults))
         if first is not None:
             put_before(upscaler, first)
         upscaler.declared = capabilities

@@ -10,7 +10,7 @@ import numpy as np
 
 from image_core.capabilities import Capabilities
 from image_core.color import ColorStats
-from image_core.controls import Controls, chosen_controls
+from image_core.controls import USUAL_CALIBRATION, Controls, chosen_controls
 from image_core.device.installation import require_torch
 from image_core.device.memory import Planner, Size, Workload
 from image_core.device.precision import check_result
@@ -44,8 +44,8 @@ class Request:
 
     color_stats: temporal smoothing for the AdaIN colour fix. embedding: (1, L, D), in place of the model's own prompt.
     start: a larger, restored image, which is upsampled in its place. is_multi_frame: that was made of several frames,
-    so small text is taken from it. share: how much of what a generator changes in the start is kept.
-    mix: first combines its result, in place, with the upsampled start.
+    so small text is taken from it.
+    mix: gets the upsampled start and a generator's result, and changes that in place before anything else does.
     regions: only these parts are needed; see `Upscaler.computes_regions`. defers_decoding: see `Prediction`.
     deep: the result may have 16 bits whatever the image has, for a later stage.
     noise: the amount found in a single image that was restored, from 0 to 1.
@@ -57,7 +57,6 @@ class Request:
     embedding: "Tensor | None" = None
     start: ImageArray | None = None
     is_multi_frame: bool = False
-    share: float = 1.0
     regions: tuple[Region, ...] = ()
     defers_decoding: bool = False
     deep: bool = False
@@ -136,6 +135,13 @@ class BlendProfile(NamedTuple):
     holds_still: bool = False
 
 
+class AnchorLimits(NamedTuple):
+    """Say what share of a frame's edges may be found in neither anchor before the model has to run on that frame."""
+
+    in_frame: float = 0.1
+    in_region: float = 0.6
+
+
 class Upscaler:
     """Upscale batches of images with a loaded model and its settings. Knows nothing of files or time.
 
@@ -175,6 +181,11 @@ class Upscaler:
     deinterlacer = "network"
     """What `--deinterlacer auto` stands for."""
     blend = BlendProfile()
+    anchor_limits = AnchorLimits()
+    calibration = USUAL_CALIBRATION
+    """Chooses the automatic controls for a video that it upscales."""
+    guards_images = True
+    """Whether a guarded model is guarded in single images too."""
     spec: LoadSpec | None = None
     """What a one-step model was loaded from."""
     loaded_as: dict[str, Any] | None = None
@@ -330,7 +341,7 @@ class Upscaler:
     def for_damage(self, found: Controls | None, is_image: bool = False) -> Self:
         """Return the same model with numbers for the controls at auto: what its estimator found, else 0."""
         other = copy.copy(self)
-        chosen = chosen_controls(self.options, found or Controls(), is_image, self.is_cascade)
+        chosen = chosen_controls(self.options, found or Controls(), is_image, self.calibration)
         offered = Controls._fields if self.estimator else self.controls
         other.options = replace(self.options, **{name: getattr(chosen, name) for name in offered})
         return other

@@ -11,10 +11,11 @@ from image_core.engines.interface import LoadSpec, open_engine
 from image_core.engines.kernel import KernelGenerator
 from image_core.engines.tuned import read_tuned
 from image_core.errors import CheckpointError
+from image_core.kinds import CASCADE
 from image_core.models.identity import weights_digest
+from image_core.upscalers.cascade import Cascade
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.one_step import OneStepUpscaler
-from image_core.upscalers.restored import RestoredUpscaler
 
 BYTES_PER_PIXEL = {"lite": 600, "kl": 7000, "tiny": 5300}
 """Peak memory for each output pixel in float32, by the decoder, estimated with room to spare."""
@@ -23,13 +24,13 @@ BYTES_PER_PIXEL = {"lite": 600, "kl": 7000, "tiny": 5300}
 def load(spec: LoadSpec) -> Upscaler:
     """Load a bundle with a one-step generator. Raises CheckpointError, or ModelNotFoundError where torch is missing."""
     model = load_one_step(spec)
-    if not spec.bundle.is_cascade:
+    if spec.bundle.config.kind != CASCADE:
         return model
     compact = CompactUpscaler(
         spec if spec.dtype == "float16" else replace(spec, dtype="float32")
     )  # bfloat16 is too coarse
     model.kernel = compact.kernel if spec.int16 else model.kernel
-    return RestoredUpscaler(compact, model, spec.options, is_cascade=True)
+    return Cascade(compact, model, spec.options)
 
 
 def load_module(bundle: Bundle, device: Any, dtype: Any) -> Any:

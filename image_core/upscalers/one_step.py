@@ -16,7 +16,7 @@ from image_core.images import LATENT_PX, LEAST_SCALE, ImageArray, Values, pad_to
 from image_core.kernel.resampling import stretch_mask
 from image_core.local_strength.degradation import measure_degradation_of_image
 from image_core.local_strength.detectors import find_fragile_detail
-from image_core.local_strength.structure import find_remaining_noise, weigh_noise
+from image_core.local_strength.structure import weigh_noise
 from image_core.options import UpscaleOptions
 from image_core.upscalers.arrays import fix_colors, pull_back, quantize, upsample
 from image_core.upscalers.interface import Batch, Prediction, Request, Size, Upscaler
@@ -177,12 +177,7 @@ class OneStepUpscaler(Upscaler):
         result = np.ascontiguousarray(decoded[: size[0], : size[1]])
         is_fixed = self.color_fix != "none" or options.keep_tones
         if request.mix:
-            request.mix(result, start)
-        noisiness = weigh_noise(request.noise)
-        if noisiness and request.start is not None:
-            pull_back(result, start, stretch_mask(find_remaining_noise(image, request.start, request.noise), size))
-        if request.share < 1:
-            pull_back(result, start, 1 - request.share)
+            request.mix(start, result)
         protects = self.protects_detail and min(size[0] / len(image), size[1] / image.shape[1]) >= LEAST_SCALE
         fragile = find_fragile_detail(image) if protects else np.zeros((1, 1), np.float32)
         if fragile.any() or is_fixed:
@@ -190,7 +185,7 @@ class OneStepUpscaler(Upscaler):
             reference = start if request.start is None or request.is_multi_frame else upsample(image, size)
             if fragile.any():
                 plain = reference
-                if noisiness:  # bicubic would be a patch of noise
+                if noisiness := weigh_noise(request.noise):  # bicubic would be a patch of noise
                     plain = reference.copy() if is_fixed else reference
                     pull_back(plain, start, noisiness)
                 pull_back(result, plain, stretch_mask(fragile, size))

@@ -1,33 +1,21 @@
 """Run a detail model after the compact network has restored the picture. Imports no torch.
 
-In a cascade, such as `lite`, the generator is trained to start from the restored picture, and its result replaces that.
-Any other model, as in `best`, gets a partly restored source, and only its fine detail is added.
+`Cascade` and `AddedDetail` say what the model is given, and how its result is combined with the restored picture.
 """
 
 import copy
 from dataclasses import replace
-from functools import partial
 from typing import Any, Self, cast
 
 import numpy as np
 
 from image_core.compact.upscaler import CompactUpscaler
-from image_core.controls import Controls, given_controls
-from image_core.engines.interface import Networks, Previous
-from image_core.images import ImageArray, factor_between, with_depth
-from image_core.local_strength.structure import find_remaining_noise, weigh_noise
+from image_core.controls import Controls
+from image_core.engines.interface import Networks
+from image_core.images import with_depth
 from image_core.options import UpscaleOptions
-from image_core.upscalers.added_detail import add_detail, make_guide, weigh_detail
-from image_core.upscalers.arrays import restore_tones
-from image_core.upscalers.contours import find_texture, keep_contours, read_lumas
-from image_core.upscalers.interface import Batch, BlendProfile, Prediction, Request, Size, Upscaler
+from image_core.upscalers.interface import Batch, Prediction, Request, Size, Upscaler
 from image_core.upscalers.one_step import OneStepUpscaler
-
-LEAST_SHARE = 0.2
-
-OF_THE_MODEL = (
-    "workers", "kernel", "provider", "has_latent", "reads_clips", "generative", "prompter", "grain", "carries_detail",
-)  # fmt: skip
 
 
 def strip_restoration_options(options: UpscaleOptions) -> UpscaleOptions:
@@ -37,33 +25,54 @@ def strip_restoration_options(options: UpscaleOptions) -> UpscaleOptions:
 
 
 class RestoredUpscaler(Upscaler):
-    """Restore an image with `compact`, unless its request has a start, and run `model` on that."""
+    """Restore an image with `compact`, unless its request has a start, and run `model` on that. A base class."""
 
     guarded = True
     has_first_stage = True
 
-    def __init__(self, compact: CompactUpscaler, model: Upscaler, options: UpscaleOptions, is_cascade: bool) -> None:
-        after = "" if is_cascade else f" after{compact.identity.removeprefix(compact.name)}"
-        super().__init__(options, model.planner, model.name, model.identity + after, model.report)
-        vars(self).update({name: getattr(model, name) for name in OF_THE_MODEL})
-        self.compact, self.model, self.is_cascade = compact, model, is_cascade
-        self.controls, self.defaults, self.estimator = compact.controls, compact.defaults, compact.estimator
-        self.uses_torch, self.runtime = compact.uses_torch or model.uses_torch, compact.runtime
+    def __init__(self, compact: CompactUpscaler, model: Upscaler, options: UpscaleOptions) -> None:
+        super().__init__(options, model.planner, model.name, model.identity, model.report)
+        self.compact = compact
+        self.controls = compact.controls
+        self.defaults = compact.defaults
+        self.estimator = compact.estimator
+        self.runtime = compact.runtime
+        self.uses_torch = compact.uses_torch or model.uses_torch
+
+        self.model = model
+        self.workers = model.workers
+        self.kernel = model.kernel
+        self.provider = model.provider
+        self.prompter = model.prompter
+        self.has_latent = model.has_latent
         self.has_fidelity = model.has_fidelity
-        self.blend = BlendProfile(chroma=False, holds_still=is_cascade)
-        if is_cascade:
-            self.is_pinned = compact.is_pinned
-            self.carries_detail = not compact.is_pinned  # both networks have learned to work on every frame together
-            self.can_skip_unet, self.spec = model.can_skip_unet, model.spec
-            self.default_color_fix = model.default_color_fix
+        self.reads_clips = model.reads_clips
+        self.generative = model.generative
+        self.grain = model.grain
+        self.carries_detail = model.carries_detail
+
+    def choose_restoration_options(self) -> UpscaleOptions:
+        """Return the options of the compact model."""
+        raise NotImplementedError
+
+    def choose_model_options(self, options: UpscaleOptions) -> UpscaleOptions:
+        """Return those of some options that concern the detail model."""
+        raise NotImplementedError
+
+    def make_model_request(self, request: Request, size: Size) -> Request:
+        """Return what the detail model gets for a request with a start."""
+        raise NotImplementedError
+
+    def complete_prediction(self, request: Request, drawn: Prediction) -> Prediction:  # noqa: ARG002
+        """Return the result of a request with a start, from the detail model's."""
+        return drawn
 
     generator = property(lambda self: self.model.generator, lambda self, new: setattr(self.model, "generator", new))
     embedding = property(lambda self: self.model.embedding)
 
     def with_options(self, options: UpscaleOptions) -> Upscaler:
-        other, own = super().with_options(options), strip_restoration_options(options)
-        if self.is_cascade:
-            own = replace(own, strength=options.strength, adaptive=options.adaptive, keep_tones=options.keep_tones)
+        other = super().with_options(options)
+        own = self.choose_model_options(options)
         vars(other)["model"] = self.model.with_options(replace(own, prefilter=self.model.options.prefilter))
         return other
 
@@ -79,8 +88,7 @@ class RestoredUpscaler(Upscaler):
     def first_stage(self) -> CompactUpscaler:
         """Return the compact model with the options that concern it."""
         model = copy.copy(self.compact)
-        own: Any = given_controls(self.options) | {"color_fix": "auto" if self.is_cascade else self.color_fix}
-        model.options = replace(UpscaleOptions(2) if self.is_cascade else model.options, **own)
+        model.options = self.choose_restoration_options()
         model.estimator = self.estimator
         return model
 
@@ -96,20 +104,6 @@ class RestoredUpscaler(Upscaler):
         noise = found.denoise if found and model.first_stage.restores else 0.0
         return model, replace(request, start=start.image, noise=noise)
 
-    def make_model_request(self, request: Request, size: Size) -> Request:
-        """Return what the detail model gets for a request with a start."""
-        if not self.is_cascade:
-            guide = make_guide(request.image, cast(ImageArray, request.start), weigh_noise(request.noise))
-            return replace(request, image=guide, start=None, deep=True, noise=0.0)
-        keeps_grain = (self.defaults or {}).get("denoise") == 0  # such a generator has learned no perceptual loss
-        if request.is_multi_frame and not (keeps_grain or self.is_pinned):
-            denoise = given_controls(self.options).get("denoise", 0)
-            request = replace(
-                request, mix=partial(keep_contours, request.image, cast(ImageArray, request.start), denoise)
-            )
-        # below x4 the start is sharper than those of the training, and would be overdone
-        return replace(request, share=min(1.0, max(LEAST_SHARE, factor_between(request.image.shape, size) / 2 - 1)))
-
     def prepare(self, request: Request, size: Size) -> Request:
         if request.start is None:  # the compact network has to run first
             return request
@@ -120,32 +114,8 @@ class RestoredUpscaler(Upscaler):
         model.progress = self.progress
         requests = [request.prepared or self.make_model_request(request, batch.size) for _, request in restored]
         predictions = model.forward(replace(batch, requests=requests))
-        if self.is_cascade:
-            return predictions
-        pairs = zip(restored, map(Prediction.download, predictions), strict=True)
-        return [Prediction.defer(request, partial(own.add_prediction, request, one)) for (own, request), one in pairs]
-
-    def add_prediction(self, request: Request, drawn: Prediction) -> Prediction:
-        """Add the detail of the model's result to the start. Controls that are still at auto count as 0."""
-        drawn = drawn.complete()
-        if drawn.decode is not None:
-            return replace(drawn, decode=partial(self.decode_and_add, request, drawn))
-        image, size = request.image, (len(drawn.image), drawn.image.shape[1])
-        weights = weigh_detail(image, size, self.options, request.is_multi_frame, request.regions)
-        start = cast(ImageArray, request.start)
-        if request.is_multi_frame:
-            texture = find_texture(*read_lumas(image, start), given_controls(self.options).get("denoise", 0))
-            weights = weights._replace(texture=texture)
-        if noisiness := weigh_noise(request.noise):
-            weight = weights.weight * (1 - find_remaining_noise(image, start, request.noise))
-            weights = weights._replace(weight=weight, plain=weights.plain * (1 - noisiness))
-        result = add_detail(start, drawn.array(), image, weights, request.regions)
-        result = result if request.deep else with_depth(result, image.dtype)
-        return replace(drawn, image=restore_tones(result, image) if self.options.keep_tones else result)
-
-    def decode_and_add(self, request: Request, drawn: Prediction, previous: Previous | None) -> Prediction:
-        assert drawn.decode is not None
-        return self.add_prediction(request, drawn.decode(previous))
+        pairs = zip(restored, predictions, strict=True)
+        return [own.complete_prediction(request, drawn) for (own, request), drawn in pairs]
 
 
 def get_first_stage(model: Upscaler) -> CompactUpscaler | None:

@@ -12,7 +12,7 @@ from functools import cached_property
 import numpy as np
 
 from image_core.compact.estimator import DamageEstimator, typical
-from image_core.controls import Controls, chosen_controls, describe_repairs, is_automatic, round_controls
+from image_core.controls import Calibration, Controls, chosen_controls, describe_repairs, is_automatic, round_controls
 from image_core.options import UpscaleOptions
 from image_core.remarks import Remark
 from image_core.upscalers.interface import Upscaler
@@ -63,7 +63,7 @@ class DamageTracker:
         options: UpscaleOptions,
         carried: Callable[[int], Controls | None],
         report: Callable[[str], None],
-        is_cascade: bool,
+        calibration: Calibration,
         repair: PairRepair,
     ) -> None:
         self.plan = plan
@@ -71,7 +71,7 @@ class DamageTracker:
         self.options = options
         self.carried = carried
         self.report = report
-        self.is_cascade = is_cascade
+        self.calibration = calibration
         self.repair = repair
         self.reported = list[Controls]()
 
@@ -140,8 +140,8 @@ class DamageTracker:
         """Report the video's damage, and that of the first part that is treated otherwise."""
         if found is None or len(self.reported) >= 2:
             return
-        if (chosen := chosen_controls(self.options, found, is_cascade=self.is_cascade)) not in self.reported:
-            message = describe_repairs(self.options, found, is_cascade=self.is_cascade, where=where)
+        if (chosen := chosen_controls(self.options, found, video=self.calibration)) not in self.reported:
+            message = describe_repairs(self.options, found, video=self.calibration, where=where)
             self.report(Remark(f"{message}; more may follow", message.brief) if self.reported else message)
             self.reported.append(chosen)
 
@@ -187,5 +187,5 @@ def create_tracker(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job
 
     repair = PairRepair(plan.options, upscaler.deinterlacer)
     return DamageTracker(
-        plan, upscaler.estimator, upscaler.options, carried, upscaler.report, upscaler.is_cascade, repair
+        plan, upscaler.estimator, upscaler.options, carried, upscaler.report, upscaler.calibration, repair
     )

@@ -5,7 +5,8 @@ from dataclasses import dataclass, replace
 from image_core.arguments import AnyPath, check_arguments
 from image_core.compact.photo_estimator import estimate_image_damage
 from image_core.compact.weights import read_estimator
-from image_core.controls import Controls, chosen_controls, describe
+from image_core.controls import CALIBRATIONS, Calibration, Controls, chosen_controls, describe
+from image_core.kinds import CASCADE
 from image_core.options import Engine, Precision, UpscaleOptions, with_defaults
 from osediff_video.images.image_file import read_image
 from osediff_video.plan import VideoPlan
@@ -32,6 +33,10 @@ class Damage:
     is_cascade: bool = False
     keeps_size: bool = False
 
+    @property
+    def _calibration(self) -> Calibration:
+        return CALIBRATIONS["x4" if self.is_cascade else "x2"]
+
     def _complete(self, options: UpscaleOptions | None) -> UpscaleOptions:
         options = with_defaults(options or UpscaleOptions(), self.defaults)
         return replace(options, scale=1) if self.keeps_size else options
@@ -42,7 +47,7 @@ class Damage:
         options: controls that are set to a number keep it.
         """
         options = self._complete(options)
-        return chosen_controls(options, Controls(*self.amounts), self.is_image, self.is_cascade)._asdict()
+        return chosen_controls(options, Controls(*self.amounts), self.is_image, self._calibration)._asdict()
 
     def describe(self, options: UpscaleOptions | None = None) -> str:
         """Return the damage that was found and the controls that are used, as a job reports them.
@@ -50,7 +55,7 @@ class Damage:
         options: as for `controls`.
         """
         options = self._complete(options)
-        return describe(options, Controls(*self.amounts), self.is_image, self.is_cascade)
+        return describe(options, Controls(*self.amounts), self.is_image, self._calibration)
 
 
 @check_arguments
@@ -83,4 +88,5 @@ def estimate_damage(
         repair = PairRepair(plan.options, deinterlacer=bundle.config.deinterlacer)
         found = find_damage(plan.source, read_estimator(base), repair)
     keeps_size = isinstance(plan, VideoPlan) and plan.upscaled_size == plan.source_format.size
-    return found and Damage(found, isinstance(plan, ImagePlan), bundle.config.defaults, bundle.is_cascade, keeps_size)
+    is_cascade = bundle.config.kind == CASCADE
+    return found and Damage(found, isinstance(plan, ImagePlan), bundle.config.defaults, is_cascade, keeps_size)

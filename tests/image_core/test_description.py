@@ -78,7 +78,7 @@ def test_an_x4_bundle_of_an_earlier_release_is_described_as_it_behaved(name, is_
     later, files = (*SINCE_0_5_0, "partner", "hold", "setting_of"), find_model("lite").config.files
     files = {file: digest for file, digest in files.items() if is_cascade or not file.startswith("network.")}
     before = read_bundle(copy_of("lite", tmp_path / "old", later, name=name, files=files))
-    assert (before.is_cascade, before.config.partner) == (is_cascade, partner)
+    assert (before.config.kind == "cascade", before.config.partner) == (is_cascade, partner)
     assert len(video_by(before.path)) == 3
 
 

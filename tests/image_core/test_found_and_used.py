@@ -5,25 +5,34 @@ import re
 
 import pytest
 
-from image_core.controls import KINDS, USING, Controls, chosen_controls, describe, describe_repairs, name_degrees
+from image_core.controls import (
+    CALIBRATIONS,
+    KINDS,
+    USING,
+    Controls,
+    chosen_controls,
+    describe,
+    describe_repairs,
+    name_degrees,
+)
 from image_core.options import UpscaleOptions
 
 pytestmark = pytest.mark.integration
 
 
 @pytest.mark.parametrize("given", [{}, {"denoise": 0}, {"denoise": 0.4, "deblock": 0.2}])
-@pytest.mark.parametrize(("is_image", "is_cascade"), [(False, False), (False, True), (True, True)])
-def test_words_and_numbers_agree(given, is_image, is_cascade):
+@pytest.mark.parametrize(("is_image", "row"), [(False, "x2"), (False, "x4"), (True, "x4")])
+def test_words_and_numbers_agree(given, is_image, row):
     options = UpscaleOptions(**given)
     for found in itertools.starmap(Controls, itertools.product((0, 0.05, 0.2, 0.4, 0.5), repeat=4)):
-        words, using = describe(options, found, is_image, is_cascade).split(USING)
+        words, using = describe(options, found, is_image, CALIBRATIONS[row]).split(USING)
         said = {kind: (float(amount), word) for kind, amount, word in re.findall(r"(\w+) ([\d.]+) \((\w+)\)", words)}
         expected = zip(KINDS, found, name_degrees(found, is_image), strict=True)
         assert said == {kind: (amount, word) for kind, amount, word in expected if amount}
-        chosen = chosen_controls(options, found, is_image, is_cascade)
+        chosen = chosen_controls(options, found, is_image, CALIBRATIONS[row])
         flags, _, reasons = using.partition(" (")
         assert flags == chosen.flags and all(name in reasons for name in given)
-        brief = describe_repairs(options, found, is_image, is_cascade).brief
+        brief = describe_repairs(options, found, is_image, CALIBRATIONS[row]).brief
         assert not re.search(r"\d|--", brief) and ("nothing" in brief) == (not any(chosen)), (found, chosen)
         assert all(control or kind not in brief for kind, control in zip(KINDS, chosen, strict=True))
         automatic = [name for name in Controls._fields if name not in given]

@@ -78,7 +78,7 @@ def test_a_recipe_without_a_shape_fine_tunes_a_cascade_and_outlives_its_start(sm
     assert run(recipe, tmp_path / "run", print) == 2
     tuned, before = (load_upscaler(str(one)) for one in (export_run(tmp_path / "run", recipe, start), trained))
     before, images = before.model, pan(1, 18, 22)
-    assert not tuned.spec.bundle.is_cascade and np.abs(tuned(images)[0].astype(int) - before(images)[0]).mean() < 0.5
+    assert not tuned.is_cascade and np.abs(tuned(images)[0].astype(int) - before(images)[0]).mean() < 0.5
 
 
 def test_uncertainty_is_drawn_over_the_result_with_the_latent_blend_too(trained, tmp_path):
@@ -98,7 +98,7 @@ def test_a_job_computes_what_was_trained(small, trained, tmp_path, monkeypatch):
     chain.upscaler.generator = generator = load_generator(model.spec.bundle)
     generator.autoencoder.from_latent.weight.data *= 100  # two steps have left the latent almost without effect
     chain.upscaler.blend = BlendProfile(limit=0)  # the pixel blend follows what is trained
-    monkeypatch.setattr("image_core.upscalers.restored.keep_contours", lambda *_: None)  # and so does this mix
+    monkeypatch.setattr("image_core.upscalers.cascade.keep_contours", lambda *_: None)  # and so does this mix
     made, low = [frame.image for _, frame in chain.frames()][-1].astype(int), torch.zeros(3, 6, 96, 128)
     for planes, frame in zip(low, seen, strict=True):
         planes[:3] = to_tensor([resize_bicubic(frame.rgb, 96, 128)])[0]

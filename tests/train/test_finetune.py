@@ -15,6 +15,7 @@ from cli.main import cli
 from image_core.bundle import read_bundle
 from image_core.errors import CheckpointError, OutputError, RecipeError
 from image_core.images import to_images, to_tensor
+from image_core.kinds import CASCADE
 from image_core.models.catalogue import find_model
 from image_core.models.onnx_file import read_plain
 from osediff_video import ModelCache, Task, UpscaleOptions, list_models, load_upscaler, upscale_frames, upscale_image
@@ -105,7 +106,7 @@ def test_the_bundle_computes_what_was_trained(tmp_path, model, scale, controls):
     (expected,) = to_images(trained(frames[None], (96, 128))[0].clamp(-1, 1), np.uint8)
     for engine in ("auto", "torch"):
         assert compute_psnr(upscale_image(low, model="mine", engine=engine), expected) > 52
-    if scale == 2 or bundle.is_cascade:
+    if scale == 2 or bundle.config.kind == CASCADE:
         exported = read_plain(bundle)(to_tensor([low]) / 2 + 0.5).detach()
         assert compute_psnr(255 * exported[0].permute(1, 2, 0), expected) > 45
     with pytest.raises(CheckpointError, match="denoise"):

@@ -275,7 +275,7 @@ def test_a_control_rises_with_its_damage_without_a_jump(row, name):
 
 def test_at_x4_ordinary_compression_is_restored():
     """The network for clean sources leaves its edges soft, which shows at this factor."""
-    assert chosen_controls(UpscaleOptions(), Controls(deblock=0.4), is_cascade=True).deblock > 0
+    assert chosen_controls(UpscaleOptions(), Controls(deblock=0.4), video=CALIBRATIONS["x4"]).deblock > 0
 
 
 @pytest.mark.integration

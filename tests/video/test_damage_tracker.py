@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
-from image_core.controls import Controls, round_controls
+from image_core.controls import USUAL_CALIBRATION, Controls, round_controls
 from osediff_video import UpscaleOptions
 from osediff_video.runner.damage import OverallDamage
 from osediff_video.runner.damage_tracker import GROUP_FRAMES, LASTING_GROUPS, DamageTracker
@@ -31,7 +31,9 @@ def track(name, amounts, usual=None, cuts=(), start=0, carried=None):
 
     info = SimpleNamespace(since_start=lambda pts: Fraction(pts, 25))
     plan = SimpleNamespace(info=info, segment_frames=SEGMENT_FRAMES)
-    tracker = DamageTracker(plan, estimator, UpscaleOptions(2), lambda _: carried, lambda _: None, False, None)
+    tracker = DamageTracker(
+        plan, estimator, UpscaleOptions(2), lambda _: carried, lambda _: None, USUAL_CALIBRATION, None
+    )
     tracker.overall = OverallDamage(None if usual is None else Controls(**{name: usual}))
     frames = (draw_frame(index, amounts[index], index in cuts) for index in range(start, len(amounts)))
     return np.array([getattr(frame.damage, name) for frame in tracker.marked(frames, start)])

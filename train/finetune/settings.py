@@ -13,7 +13,7 @@ from image_core.compact.photo_estimator import estimate_image_damage
 from image_core.controls import LEAST_DENOISE, Controls, round_controls
 from image_core.device.choice import has_native_bf16
 from image_core.errors import CheckpointError, RecipeError
-from image_core.kinds import STABLE_DIFFUSION
+from image_core.kinds import CASCADE, STABLE_DIFFUSION
 from image_core.models.base_formats import extract_base
 from image_core.models.catalogue import find_model, resolve_tier
 from image_core.models.load_generator import read_lora
@@ -83,7 +83,7 @@ def choose_bundled_settings(name: str, bundle: Bundle, survey: Survey) -> Tables
     data["crop_px"] = side * scale
     data["reuse"] = max(LEAST_REUSE, round(survey.pixels / PIXELS_PER_REUSE[kind]))
     loss = choose_lpips(LPIPS_WEIGHT, survey) if side * scale >= LEAST_LPIPS_PX else {}
-    loop: dict[str, Any] = {"batch": CASCADE_BATCH} if bundle.is_cascade else {}
+    loop: dict[str, Any] = {"batch": CASCADE_BATCH} if bundle.config.kind == CASCADE else {}
     if survey.scale:
         data |= {"scale": None, "mixture": None}
     else:

@@ -171,7 +171,7 @@ def find_tunable(name: str) -> Bundle:
 
 
 def check_scale(bundle: Bundle, scale: int) -> None:
-    if bundle.is_cascade and scale != CASCADE_SCALE:
+    if bundle.config.kind == CASCADE and scale != CASCADE_SCALE:
         raise RecipeError(f"{bundle.config.name} is a model for x{CASCADE_SCALE}; for x{scale} fine-tune lite-x2")
 
 
@@ -183,7 +183,7 @@ def load_start(recipe: Recipe, device: torch.device) -> TunedModel:
         if bundle.restoration is None:
             raise RecipeError(f"start.controls: {bundle.config.name} has no restoration network; remove them")
         weights = read_weights(bundle.restoration, RESTORATION).folded(Controls(**recipe.start.controls))
-    generator = load_generator(bundle).requires_grad_(True) if bundle.is_cascade else None
+    generator = load_generator(bundle).requires_grad_(True) if bundle.config.kind == CASCADE else None
     model = TunedModel(weights, generator, device)
     if bundle.config.pinned:
         model.chroma_logit.data.fill_(torch.tensor(bundle.config.source_chroma).logit(0.01) / CHROMA_GAIN)

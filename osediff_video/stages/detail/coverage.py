@@ -6,22 +6,22 @@ import cv2
 import numpy as np
 
 from image_core.images import Region, Values
+from image_core.upscalers.interface import AnchorLimits
 from osediff_video.flow.matching import Match, Smoothed
 from osediff_video.flow.regions import convert_to_samples, find_disjoint_regions
 
 CELL_PX, MARGIN_PX, CLEAR_EDGE, MOST_IN_CELLS = 4, 8, 30, 0.3
 """A region covers the cells around which more of the edges are unmatched, and a margin that the model only reads."""
 
-LIMITS, CASCADE_LIMITS, REGION_PX = (0.1, 0.6), (0.2, 0.8), 32
-"""So much of a frame's edges, and of any region, may be found in neither anchor. A cascade shows its first stage
-there, which is nearly as sharp."""
+REGION_PX = 32
+"""The side of the squares of `AnchorLimits.in_region`."""
 
 MOST_AREA = 0.4
 """A frame whose regions cover more becomes an anchor, which helps its neighbours too."""
 
 
 def choose_regions(
-    own: Smoothed, matches: Sequence[Match], allows_regions: bool, is_cascade: bool = False
+    own: Smoothed, matches: Sequence[Match], allows_regions: bool, limits: AnchorLimits
 ) -> tuple[Region, ...] | None:
     """Return what the model has to compute of a frame that is matched with both anchors; None is all of it."""
     edges = np.minimum(own.planes[..., 3] / np.float32(CLEAR_EDGE), 1)
@@ -32,8 +32,7 @@ def choose_regions(
         regions = tuple(convert_to_samples(region, CELL_PX, missing.shape) for region in in_cells)
         return regions if sum(missing[region].size for region in regions) <= MOST_AREA * missing.size else None
     in_region = cv2.blur(missing, (REGION_PX, REGION_PX), borderType=cv2.BORDER_CONSTANT).max()
-    most_unmatched, most_in_region = CASCADE_LIMITS if is_cascade else LIMITS
-    return () if missing.sum() <= most_unmatched * edges.sum() and in_region <= most_in_region else None
+    return () if missing.sum() <= limits.in_frame * edges.sum() and in_region <= limits.in_region else None
 
 
 def weigh_regions(regions: Sequence[Region], size: Sequence[int]) -> Values:

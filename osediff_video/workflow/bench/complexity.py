@@ -9,7 +9,7 @@ from torch.utils.flop_counter import FlopCounterMode
 from image_core.bundle import Bundle
 from image_core.compact.weights import read_weights
 from image_core.generator import Generator
-from image_core.kinds import COMPACT
+from image_core.kinds import CASCADE, COMPACT
 from image_core.models.load_generator import load_generator
 from image_core.storage.tensors import TensorFile
 
@@ -29,7 +29,7 @@ def count_complexity(bundle: Bundle, fast: bool = False) -> dict[str, Any]:
     if fast:
         del counted["denoise"]
     parameters = sum(parameter.numel() for parameter in generator.parameters())
-    if bundle.is_cascade:  # at x4 its compact network reads a sixteenth of the pixels
+    if bundle.config.kind == CASCADE:  # at x4 its compact network reads a sixteenth of the pixels
         weights = read_weights(bundle)
         parameters += sum(array.size for array in weights.arrays.values())
         counted["double"] = weights.shape.multiply_adds * COUNTED_PX**2 / 16 / 1e9

@@ -1,0 +1,63 @@
+"""Run a generator that was trained to start from the restored picture, as `lite` was. Imports no torch."""
+
+from dataclasses import replace
+from functools import partial
+from typing import Any, cast
+
+from image_core.compact.upscaler import CompactUpscaler
+from image_core.controls import CALIBRATIONS, given_controls
+from image_core.images import ImageArray, Values, factor_between
+from image_core.kernel.resampling import stretch_mask
+from image_core.local_strength.structure import find_remaining_noise, weigh_noise
+from image_core.options import UpscaleOptions
+from image_core.upscalers.arrays import pull_back
+from image_core.upscalers.contours import keep_contours
+from image_core.upscalers.interface import AnchorLimits, BlendProfile, Request, Size, Upscaler
+from image_core.upscalers.restored import RestoredUpscaler, strip_restoration_options
+
+LEAST_SHARE = 0.2
+
+
+class Cascade(RestoredUpscaler):
+    """Replace the restored picture by the generator's result."""
+
+    is_cascade = True
+    calibration = CALIBRATIONS["x4"]
+    blend = BlendProfile(chroma=False, holds_still=True)
+    guards_images = False
+    anchor_limits = AnchorLimits(in_frame=0.2, in_region=0.8)
+    """Where no anchor matches, the restored picture shows, which is nearly as sharp."""
+
+    def __init__(self, compact: CompactUpscaler, model: Upscaler, options: UpscaleOptions) -> None:
+        super().__init__(compact, model, options)
+        self.is_pinned = compact.is_pinned
+        self.carries_detail = not compact.is_pinned  # both networks have learned to work on every frame together
+        self.can_skip_unet = model.can_skip_unet
+        self.spec = model.spec
+        self.default_color_fix = model.default_color_fix
+
+    def choose_restoration_options(self) -> UpscaleOptions:
+        controls: dict[str, Any] = given_controls(self.options)
+        return UpscaleOptions(2, **controls)
+
+    def choose_model_options(self, options: UpscaleOptions) -> UpscaleOptions:
+        stripped = strip_restoration_options(options)
+        return replace(stripped, strength=options.strength, adaptive=options.adaptive, keep_tones=options.keep_tones)
+
+    def make_model_request(self, request: Request, size: Size) -> Request:  # noqa: ARG002
+        return replace(request, mix=partial(self.combine, request))
+
+    def combine(self, request: Request, start: Values, result: Values) -> None:
+        """Move the generator's result towards the upsampled start where that is better, in place."""
+        source = request.image
+        restored = cast(ImageArray, request.start)
+        size = result.shape[:2]
+        keeps_grain = (self.defaults or {}).get("denoise") == 0  # such a generator has learned no perceptual loss
+        if request.is_multi_frame and not (keeps_grain or self.is_pinned):
+            keep_contours(source, restored, given_controls(self.options).get("denoise", 0), result, start)
+        if weigh_noise(request.noise):
+            pull_back(result, start, stretch_mask(find_remaining_noise(source, restored, request.noise), size))
+        # below x4 the start is sharper than those of the training, and would be overdone
+        share = max(LEAST_SHARE, factor_between(source.shape, size) / 2 - 1)
+        if share < 1:
+            pull_back(result, start, 1 - share)
