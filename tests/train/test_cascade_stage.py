@@ -10,18 +10,17 @@ import torch
 
 from image_core.compact.rgb import TO_YUV
 from image_core.errors import RecipeError
-from image_core.images import resize_bicubic, to_tensor
+from image_core.images import resize_bicubic
 from tests.support.tiny_compact import pan
 from tests.support.train_recipes import ROOT, tiny_plain_cascade
 from train.batch import Batch
-from train.data.shots import doubled_samples
 from train.data.shots.doubled import DoubledPool
-from train.data.shots.doubled_samples import FACES, TEXT, DoubledSamples
+from train.data.shots.doubled_samples import STILLS_PER_SHOT, DoubledSamples, sharpen_edges
 from train.item_random import ItemRandom
 from train.losses.discriminator import grey_detail
+from train.losses.mesh import measure_mesh
 from train.losses.pixel import ERROR_FLOOR, error_on_flat
 from train.losses.projected import FrozenFeatures
-from train.losses.skin import with_true_skin
 from train.losses.warp import warp_tensor
 from train.muon import Muon
 from train.settings.read import load_recipe
@@ -51,33 +50,94 @@ def test_the_solid_loss_sees_what_the_decoder_does_to_a_border(small):
     assert stage.losses("generator", batch)["solid"].item() > math.log(ERROR_FLOOR) + 0.1
 
 
-def test_perceptual_losses_begin_at_their_step_and_leave_pages_of_text_alone(small):
-    recipe = load_recipe(RECIPE, small)
-    stage, (low, high, _) = build_stage(recipe, CPU), DoubledSamples(recipe.data, 0, 1)[0]
-    early, on_text, usual = (
-        stage.losses("generator", Batch(low, high, [caption], len(low), ItemRandom(0, range(1), CPU), step))
-        for caption, step in (("", 0), (TEXT, 1), ("", 1))
-    )
-    assert usual.keys() - early.keys() >= {"lpips", "adversarial", "stipple"}
-    assert all(on_text[name] == 0 < usual[name] for name in ("lpips", "adversarial", "features"))
-    assert usual["exact"] == 0 < on_text["exact"]
-    assert list(usual) == list(on_text)  # processes with different samples must log the same losses
+def compute_losses(stage, recipe, step=1):
+    low, high, _ = DoubledSamples(recipe.data, 0, 1)[0]
+    return stage.losses("generator", Batch(low, high, [""], len(low), ItemRandom(0, range(1), CPU), step))
 
 
-@pytest.mark.parametrize(("caption", "is_judged"), [("", True), (TEXT, False)])
-def test_losses_on_frozen_features_are_shares_of_the_gradient_and_spare_text(small, monkeypatch, caption, is_judged):
+def test_perceptual_losses_begin_at_their_step(small):
+    recipe = load_recipe(RECIPE, (*small, "loss.shift=1", "loss.mesh=1", "loss.gradient=1"))
+    stage = build_stage(recipe, CPU)
+    early = compute_losses(stage, recipe, step=0)
+    assert early["gradient_error"] > 0
+    assert compute_losses(stage, recipe).keys() - early.keys() >= {"lpips", "adversarial", "stipple", "shift", "mesh"}
+
+
+@pytest.mark.parametrize("period", [4, 8])
+def test_the_shift_loss_sees_a_mesh_but_no_change_that_moves_with_the_picture(small, period):
+    recipe = load_recipe(RECIPE, (*small, "loss.shift=1"))
+    stage = build_stage(recipe, CPU)
+    autoencoder = stage.network.generator.autoencoder
+    with torch.no_grad():
+        autoencoder.to_patch.bias.fill_(1)
+    assert compute_losses(stage, recipe)["shift"] < 1e-3
+    with torch.no_grad():
+        torch.manual_seed(0)
+        if period == 4:
+            autoencoder.to_patch.bias.normal_()
+        else:  # all pixels of a cell show the first feature, which differs among the cells of a latent position
+            autoencoder.to_patch.weight[:, 0, 1, 1] = 1
+            autoencoder.from_image.weight.zero_()
+            autoencoder.from_latent.bias.normal_()
+    assert compute_losses(stage, recipe)["shift"] > 1
+
+
+@pytest.mark.parametrize("period", [2, 4, 8])
+def test_a_faint_mesh_outweighs_stronger_irregular_detail(period):
+    torch.manual_seed(0)
+    detail = torch.randn(4, 3, 144, 144)
+    mesh = 0.3 * torch.randn(4, 3, period, period).repeat(1, 1, 144 // period, 144 // period)
+    assert measure_mesh(detail + mesh) > 3 * measure_mesh(detail)
+    assert measure_mesh(torch.full_like(detail, 5)) == 0
+
+
+def test_the_first_samples_start_from_their_sources(small):
+    usual, changed = (load_recipe(RECIPE, (*small, f"data.shots.unrestored={count}")).data for count in (0, 1))
+    for number in (0, 1):
+        before, after = (DoubledSamples(data, 0, 2)[number] for data in (usual, changed))
+        assert torch.equal(before.high, after.high)
+        assert torch.equal(before.low, after.low) == (number == 1)
+
+
+def test_bfloat16_computes_the_blocks_and_lpips_but_no_pixels(small, monkeypatch):
+    monkeypatch.setattr("train.stages.cascade.computes_bf16", lambda _: True)
+    losses = {}
+    types = {}
+    for precision in ("float32", "bf16"):
+        recipe = load_recipe(RECIPE, (*small, f"loop.precision='{precision}'", "loss.adversarial=0"))
+        torch.manual_seed(0)
+        stage = build_stage(recipe, CPU)
+        autoencoder = stage.network.generator.autoencoder
+        autoencoder.to_patch.weight.data.normal_(std=0.01)
+        layers = {
+            "block": autoencoder.decoder[0].conv1,
+            "lpips": stage.lpips.net.slice5,
+            "input": autoencoder.from_image,
+            "output": autoencoder.to_patch,
+        }
+        for name, layer in layers.items():
+            layer.register_forward_hook(lambda _, __, output, name=name: types.update({name: output.dtype}))
+        with torch.autocast("cpu", enabled=precision == "bf16"):  # as the loop does
+            losses[precision] = compute_losses(stage, recipe)
+        sum(losses[precision].values()).backward()
+        assert autoencoder.decoder[0].conv2.weight.grad.abs().max() > 0
+    assert types == {"block": torch.bfloat16, "lpips": torch.bfloat16, "input": torch.float32, "output": torch.float32}
+    for name in ("luma", "chroma", "lpips"):
+        assert losses["bf16"][name].item() == pytest.approx(losses["float32"][name].item(), rel=0.03)
+
+
+def test_losses_on_frozen_features_are_shares_of_the_gradient(small, monkeypatch):
     monkeypatch.setattr(feature_adversary, "FrozenFeatures", partial(FrozenFeatures, pretrained=False))
     recipe = load_recipe(RECIPE, (*small, "loss.discriminator='features'", "loss.adversarial=0.5", "loss.lpips=0"))
     stage, (low, high, _), outputs = build_stage(recipe, CPU), DoubledSamples(recipe.data, 0, 1)[0], []
     stage.network.register_forward_hook(lambda _, __, output: outputs.append(output))
-    batch = Batch(low, high, [caption], len(low), ItemRandom(0, range(1), CPU), 1)
+    batch = Batch(low, high, [""], len(low), ItemRandom(0, range(1), CPU), 1)
     losses = stage.losses("generator", batch)
-    assert (losses["exact"] == 0) == is_judged
-    pixel = sum(losses.get(name, 0) for name in ("luma", "chroma", "low_band", "fine_chroma", "warp", "exact", "flat"))
+    pixel = sum(losses.get(name, 0) for name in ("luma", "chroma", "low_band", "warp"))
     pull, reference = (
         torch.autograd.grad(loss, outputs[-1], retain_graph=True)[0].norm() for loss in (losses["adversarial"], pixel)
     )
-    assert pull / reference == pytest.approx(0.5 * is_judged, abs=1e-3)
+    assert pull / reference == pytest.approx(0.5, abs=1e-3)
     stage.losses("discriminator", batch)["discriminator"].backward()
     assert all(parameter.grad is not None for parameter in stage.modules["discriminator"].parameters())
     assert all(parameter.grad is None for parameter in stage.network.parameters())
@@ -99,6 +159,9 @@ def test_matching_frozen_features_takes_no_turn_of_its_own(small, monkeypatch):
         ("lite-cascade", ["loss.discriminator='features'", "data.crop_px=40"], "the discriminator needs 48"),
         ("lite-one-stage", ["loss.discriminator='features'", "loss.adversarial=1"], "needs model = 'cascade'"),
         ("lite-one-stage", ["loss.perceptual_from_step=1"], "needs model = 'cascade'"),
+        ("lite-one-stage", ["loss.shift=1"], "needs model = 'cascade'"),
+        ("lite-x2", ["data.shots.sharpen=1"], "does nothing without model = 'cascade'"),
+        ("lite-cascade-faithful", ["loss.shift=1", "data.crop_px=40"], "loss.shift needs 48"),
     ],
 )
 def test_perceptual_settings_without_effect_are_refused(recipe, words, message):
@@ -106,14 +169,33 @@ def test_perceptual_settings_without_effect_are_refused(recipe, words, message):
         load_recipe(RECIPE.with_stem(recipe), words)
 
 
-def test_a_single_image_is_made_once_for_its_uses_and_in_any_order(small, monkeypatch):
-    monkeypatch.setattr(doubled_samples, "STILL_PERIOD", 2)
-    data = load_recipe(RECIPE, (*small, "data.mixture={clean=1.0}")).data
-    samples, made = DoubledSamples(data, 0, 10), []
-    samples.still = lambda *arguments: made.append(1) or DoubledSamples.still(samples, *arguments)
-    in_order = [samples[number] for number in range(10)]
-    assert len(made) == 4 and not all(torch.equal(in_order[0].high, one.high) for one in in_order[2:8:2])
-    assert all(torch.equal(DoubledSamples(data, 0, 10)[number].low, in_order[number].low) for number in (5, 9))
+def test_a_single_image_is_made_once_for_all_runs_and_in_any_order(small, tmp_path, monkeypatch):
+    def open_samples(cache):
+        words = "data.mixture={clean=1.0}", f"data.shots.folder='{tmp_path / cache}'"
+        return DoubledSamples(load_recipe(RECIPE, (*small, *words)).data, 0, 30)
+
+    samples = open_samples("first")
+    in_order = [samples[number] for number in range(30)]
+    assert len(list(tmp_path.rglob("*.npy"))) <= STILLS_PER_SHOT
+    assert all(torch.equal(open_samples("second")[number].low, in_order[number].low) for number in (29, 5))
+    monkeypatch.setattr("train.data.shots.stills.StillPool.make", lambda *_: pytest.fail("made again"))
+    assert torch.equal(open_samples("first")[7].high, in_order[7].high)
+
+
+def test_sharpening_steepens_an_edge_without_halos():
+    step = np.tile(np.repeat(np.float32([-0.5, 0.5]), 16), (8, 1))
+    edge = cv2.GaussianBlur(step, (0, 0), 1)
+    sharpened = sharpen_edges(edge, 1)
+    assert np.diff(sharpened).max() > 1.2 * np.diff(edge).max()
+    assert np.abs(sharpened).max() <= 0.5 + 1e-6
+
+
+def test_sharpening_changes_only_the_ground_truth_of_training(small):
+    plain, sharp = (load_recipe(RECIPE, (*small, f"data.shots.sharpen={amount}")).data for amount in (0, 1))
+    before, after = (DoubledSamples(data, 0, 1)[0] for data in (plain, sharp))
+    assert torch.equal(before.low, after.low)
+    assert after.high.diff().square().mean() > before.high.diff().square().mean()
+    assert torch.equal(*(DoubledSamples(data, 0, 1, held_out=True)[0].high for data in (plain, sharp)))
 
 
 def test_the_discriminator_waits_for_its_step_and_learns_to_tell_the_output_from_the_truth(small):
@@ -146,8 +228,7 @@ def test_the_output_layer_of_a_cascade_learns_more_slowly(small):
 def test_start_flow_and_ground_truth_stay_aligned(small, tmp_path, monkeypatch):
     monkeypatch.setattr("train.data.shots.pool.ShotPool.scene", lambda *_: np.stack(scene))
     monkeypatch.setattr("train.data.shots.scenes.with_events", lambda frames, *_: frames)
-    for share in ("LINE_SHARE", "SINGLE_FRAME_SHARE"):
-        monkeypatch.setattr(f"train.data.shots.doubled_samples.{share}", 0)
+    monkeypatch.setattr("train.data.shots.doubled_samples.SINGLE_FRAME_SHARE", 0)
     scene = [resize_bicubic(image // 2 + 64, 256, 320) for image in pan(12, 64, 80)]
     data = load_recipe(RECIPE, (*small, f"data.shots.folder='{tmp_path}'", "data.mixture={video=1.0}")).data
     for number in range(12):
@@ -177,27 +258,6 @@ def test_what_a_cascade_cannot_use_is_refused(override, words):
         load_recipe(RECIPE, (override,))
 
 
-def test_video_gets_less_of_the_perceptual_losses_than_a_soft_photograph(small):
-    recipe = load_recipe(RECIPE, small)
-    stage, (low, high, _) = build_stage(recipe, CPU), DoubledSamples(recipe.data, 0, 1)[0]
-    video, soft = (
-        stage.losses("generator", Batch(low, high, [kind], len(low), ItemRandom(0, range(1), CPU), 1))
-        for kind in ("video", "soft")
-    )
-    assert 0 < video["lpips"] < soft["lpips"] and video["luma"] == soft["luma"]
-
-
-@pytest.mark.parametrize(
-    ("colour", "is_skin"),
-    [((224, 172, 140), True), ((150, 115, 100), True), ((80, 52, 40), True)]
-    + [(colour, False) for colour in ((128, 128, 128), (70, 120, 50), (110, 150, 220), (230, 60, 10))],
-)
-def test_the_perceptual_losses_see_little_of_the_error_on_skin(colour, is_skin):
-    truth = to_tensor([np.full((16, 16, 3), colour, np.uint8)])
-    seen = (with_true_skin(truth + 0.1, truth) - truth) / 0.1
-    assert seen.max() < 0.4 if is_skin else seen.min() > 0.99
-
-
 def test_a_faint_pattern_counts_on_flat_ground_alone():
     pattern = torch.tensor([1.0, -1.0]).repeat(1, 1, 32, 16)
     assert error_on_flat(pattern, 0 * pattern) > 100 * error_on_flat(pattern, 8 * pattern.mT)
@@ -210,13 +270,19 @@ def test_colours_cannot_stand_in_for_texture():
     assert grey_detail(pattern.expand(1, 3, 16, 16)).std() > 1
 
 
-def test_a_table_of_faces_adds_samples_of_them(small, tmp_path):
-    cv2.imwrite(str(tmp_path / "face.png"), np.full((90, 90, 3), (0, 0, 250), np.uint8))
-    (table := tmp_path / "faces.csv").write_text(f"file,x,y,width\n{tmp_path / 'face.png'},45,45,40\n")
-    data = load_recipe(RECIPE, (*small, f"data.shots.faces='{table}'", "data.mixture={clean=1.0}")).data
-    samples = DoubledSamples(data, 0, 60)
-    faces = [high[-1] for _, high, caption in map(samples.__getitem__, range(60)) if caption == FACES]
-    assert 0 < len(faces) < 20 and all(face[0].min() > 0 and face[1:].max() == -1 for face in faces)
-    table.unlink()
+@pytest.mark.parametrize("faces", ["faces.csv", "portraits"])
+def test_a_table_or_folder_of_faces_adds_samples_of_them(small, tmp_path, faces):
+    (tmp_path / "portraits").mkdir()
+    portrait = tmp_path / "portraits" / "face.png"
+    cv2.imwrite(str(portrait), np.full((110, 90, 3), (0, 0, 250), np.uint8))
+    (tmp_path / "faces.csv").write_text(f"file,x,y,width\n{portrait},45,45,40\n")
+    data = load_recipe(RECIPE, (*small, f"data.shots.faces='{tmp_path / faces}'", "data.drawn=0")).data
+    stills = DoubledSamples(data, 0, 1).stills
+    images = [stills.draw_image(np.random.default_rng(seed)) for seed in range(60)]
+    assert 0 < sum(image[..., 0].min() > 0 and image[..., 1:].max() == 0 for image in images) < 20
+
+
+def test_a_missing_table_of_faces_is_named(small, tmp_path):
+    data = load_recipe(RECIPE, (*small, f"data.shots.faces='{tmp_path / 'faces.csv'}'")).data
     with pytest.raises(RecipeError, match=r"faces\.csv: cannot read"):
         DoubledSamples(data, 0, 1)

@@ -1,4 +1,4 @@
-"""Let runs of 0.9.0 and earlier go on, which drew files with replacement and had no tags."""
+"""Let the runs of earlier releases go on. Up to 0.9.0 they drew files with replacement and had no tags."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -19,7 +19,10 @@ def list_updated_keys(settings: dict[str, Any]) -> set[str]:
 
 def describe_update(content: dict[str, Any], enlarge: str, whole: bool) -> list[str]:
     """Return a note on what changes when the run of a checkpoint goes on. enlarge, whole: of today's [data]."""
-    data = content["recipe"]["data"]
+    recipe = content["recipe"]
+    if recipe["model"] == "cascade" and "mesh" not in recipe["loss"]:
+        return ["note: an earlier release started this run; it goes on with today's sampling and losses"]
+    data = recipe["data"]
     has_shots = data.get("shots", {}).get("count")
     if not is_older_run(content) or (has_shots and not data["clips"]):
         return []

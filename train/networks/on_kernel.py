@@ -35,6 +35,8 @@ class KernelForward:
         self.layer, self.library, self.version = layer, library, (0, 0)
 
     def __call__(self, image: Tensor) -> Tensor:
+        if torch.is_autocast_enabled("cpu"):  # the kernel has no bfloat16
+            return nn.Conv2d.forward(self.layer, image)
         weight = self.layer.weight
         if self.version != (version := (weight.data_ptr(), weight._version)):
             self.version = version

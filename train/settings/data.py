@@ -88,13 +88,17 @@ POOL_CHANCES = (
 class ShotsConfig:
     """Define the shots that the compact network or a cascade learns from (train/data/shots).
 
-    count: number of different shots; each takes 2 to 3 MB in `folder`, which is the user's cache if empty.
+    count: number of different shots; each takes 2 to 3 MB in `folder`, which is the user's cache if empty. A cascade
+    also gets ten single images for each, together 7 MB.
     holdout: names of videos that are kept for validation. fonts: folder of TrueType fonts for drawn text.
     doubler: for a cascade, the compact model whose output it starts from. faces: for a cascade or damaged shots, a CSV
-    file with the columns file, x, y and width of faces in `data.folder`; some samples then show these.
+    file with the columns file, x, y and width of faces in `data.folder`, or a folder of portraits; some samples then
+    show these.
     damaged: add noise, blur, halos, tape and old codecs, for a restoration network, of which at most 8,000 are on disk
     at once; or for a cascade, which then starts from the doubler's restoration network and has its controls.
     fragile: for the compact network, the share of samples from `count` further shots, with rain, dither and the like.
+    sharpen: for a cascade, the amount of an unsharp mask on the ground truth, which adds no halos.
+    unrestored: for a cascade, so many samples at the beginning start from their source, not the restored picture.
     """
 
     count: int = 0
@@ -106,6 +110,8 @@ class ShotsConfig:
     faces: str = ""
     damaged: bool = False
     fragile: float = 0.0
+    sharpen: float = 0.0
+    unrestored: int = 0
 
 
 @dataclass(frozen=True)

@@ -18,7 +18,8 @@ class LossConfig:
     """Weigh each part of the generator's loss; a part of weight 0 is left out, and what it would need is not loaded.
 
     pixel: "mse" or "charbonnier". lpips: with lpips_network "vgg" or "alex", lpips_backbone a file with its
-    ImageNet weights (empty: where torch keeps them); or "st-alex", the shift-tolerant one that the package
+    ImageNet weights (empty: torch's cache, or what `models pull vgg16` has downloaded);
+    or "st-alex", the shift-tolerant one that the package
     stlpips-pytorch brings whole. lpips_px: side of the part of a sample that it sees, each time another; 0 is all, but
     for 8 px of the lite model's. latent: mean absolute distance to the latent of the target (lite only).
     adversarial, feature_matching: of a patch discriminator, which sees "colour" or, so that it asks for no coloured
@@ -30,17 +31,20 @@ class LossConfig:
     stipple: the same, relative to the target's detail.
     contours: edges less straight than the target's. gradient: the error's slopes. flat: fine error where
     the target is smooth, such as speckles. frames: the losses see only so many of `data.frames`, after a varying number
-    of earlier ones, which run without gradients; 0 is all. The last three are for the compact network only.
+    of earlier ones, which run without gradients; 0 is all. The last three are for the compact network, and
+    gradient also for a cascade.
     anchor: the target for luma is the output of `start.generator`, except on the content of `data.shots.fragile`.
     outliers: the compact network's squared error, beside an absolute one, which hardly notices a small lost object.
     distillation: the distance from the restoration network of the model `start.generator`. Training then starts from
     that network, pruned to [compact].
     A cascade's discriminator sees the detail of grey or, with discriminator "features", frozen ResNet-18 features, as
     the compact network's always does. The two weights of such a discriminator are shares as with `balance`.
-    perceptual_from_step: before it, a cascade learns from the absolute error, warp and solid alone.
+    perceptual_from_step: before it, a cascade learns from the absolute error, gradient, warp and solid alone.
     low_band: a cascade's error in means over 4 x 4 pixels, from that step on.
     min_contrast: a cascade's perceptual losses fade out where its start has less detail, in 8-bit code values.
     solid: a cascade's error on small images of one colour, which shows what zero padding does to their borders.
+    shift: how much a cascade's result changes when its input moves by up to 7 pixels.
+    mesh: how much of what a cascade adds to its input repeats every 2, 4 or 8 pixels.
     long_contours: as contours for a cascade, but over a longer stretch and on fainter edges too.
     reconstruction: the stage "autoencoder" encodes the ground truth instead of the degraded image, so that the decoder
     learns to take its detail from the latent.
@@ -79,6 +83,8 @@ class LossConfig:
     outliers: float = 0.0
     reconstruction: bool = False
     distillation: float = 0.0
+    shift: float = 0.0
+    mesh: float = 0.0
 
     def __post_init__(self) -> None:
         if self.honest and not self.spared:

@@ -12,6 +12,7 @@ from train.settings.losses import LossConfig, VsdConfig
 from train.settings.model import LiteShape, LoraConfig, Sd21Config, StartConfig
 
 MIN_JUDGED_CROP_PX, MAX_COMPACT_CROP_PX = 48, 256
+MIN_SHIFTED_CROP_PX = 48
 SHOT_KEYS = {
     "start": ("generator",),
     "lite": (),
@@ -42,13 +43,13 @@ COMPACT_KEYS = SHOT_KEYS | {"loss": (*SHOT_KEYS["loss"], "pixel", *COMPACT_LOSSE
 """The keys that the compact model reads, of the tables that it does not read whole."""
 
 MAX_CASCADE_CROP_PX, MAX_CASCADE_FRAMES = 208, 8
-CASCADE_LOSSES = ("perceptual_from_step", "min_contrast", "solid", "long_contours")
+CASCADE_LOSSES = ("perceptual_from_step", "min_contrast", "solid", "long_contours", "shift", "mesh")
 CASCADE_KEYS = SHOT_KEYS | {
     "lite": tuple(key.name for key in fields(LiteShape) if key.name not in ("prompt_width", "attention")),
     "compact": (),
     "start": ("generator", "prior"),
     "vsd": tuple(key.name for key in fields(VsdConfig) if key.name not in ("guidance", "negative_prompt")),
-    "loss": (*SHOT_KEYS["loss"], "lpips_px", "discriminator", "low_band", *CASCADE_LOSSES),
+    "loss": (*SHOT_KEYS["loss"], "lpips_px", "discriminator", "low_band", "gradient", *CASCADE_LOSSES),
     "data": (*SHOT_KEYS["data"], "mixture"),
 }
 
@@ -127,7 +128,7 @@ class Recipe:
                     raise RecipeError(f"{name}.{key} does nothing in a recipe of the {self.model} model; remove it")
         if self.stage != "generator":
             raise RecipeError(f"stage {self.stage!r} is of the lite model; the {self.model} model has one stage")
-        if self.loop.precision != "float32":
+        if self.loop.precision != "float32" and self.model != "cascade":
             raise RecipeError(f"the {self.model} model computes in code values, which need loop.precision = 'float32'")
 
     def _check_learns_from_shots(self, keys: Mapping[str, tuple[str, ...]]) -> None:
@@ -136,6 +137,9 @@ class Recipe:
             raise RecipeError(f"the {self.model} model learns from shots: set data.shots.count, such as 4000")
         if bool(self.data.shots.doubler) != (self.model == "cascade"):
             raise RecipeError("model = 'cascade' and data.shots.doubler, such as lite-x2, need each other")
+        for name in ("sharpen", "unrestored"):
+            if getattr(self.data.shots, name) and self.model != "cascade":
+                raise RecipeError(f"data.shots.{name} does nothing without model = 'cascade'")
         if self.data.shots.faces and self.model != "cascade" and not self.data.shots.damaged:
             raise RecipeError("data.shots.faces does nothing without model = 'cascade' or data.shots.damaged")
         if self.model == "compact" and self.data.shots.damaged != self.compact.restoration:
@@ -209,7 +213,7 @@ class Recipe:
         if is_judged and (self.loss.on_features or self.model == "compact") and self.data.crop_px < MIN_JUDGED_CROP_PX:
             raise RecipeError(f"data.crop_px is {self.data.crop_px}; the discriminator needs {MIN_JUDGED_CROP_PX}")
         for name in COMPACT_LOSSES:
-            if getattr(self.loss, name) and self.model not in ("compact", "finetune"):
+            if getattr(self.loss, name) and self.model not in ("compact", "finetune", "cascade"):
                 raise RecipeError(f"loss.{name} does nothing without model = 'compact'")
         if self.loss.frames and not 2 <= self.loss.frames < self.data.frames:
             raise RecipeError(f"loss.frames is {self.loss.frames}, expected 2 or more, and less than data.frames")
@@ -218,6 +222,8 @@ class Recipe:
         least_px = 40 if self.model in ("lite", "cascade") else 32  # of these it sees parts that are smaller by 8
         if self.loss.lpips and self.data.crop_px < least_px:
             raise RecipeError(f"LPIPS needs sides of {least_px} px; data.crop_px is {self.data.crop_px}")
+        if self.loss.shift and self.data.crop_px < MIN_SHIFTED_CROP_PX:
+            raise RecipeError(f"data.crop_px is {self.data.crop_px}; loss.shift needs {MIN_SHIFTED_CROP_PX}")
         if self.loss.lpips_px and not 32 <= self.loss.lpips_px <= self.data.crop_px:
             raise RecipeError(
                 f"loss.lpips_px is {self.loss.lpips_px}, expected 32 to data.crop_px, {self.data.crop_px}"

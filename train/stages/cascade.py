@@ -9,15 +9,17 @@ from torch.nn import functional as F
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder
 from image_core.compact.rgb import TO_YUV
 from image_core.generator import Generator
+from image_core.perceptual import Perceptual
 from image_core.step import Conditioning
 from train.batch import Batch
-from train.data.shots.doubled_samples import FACES, LINES, TEXT
+from train.device import computes_bf16
 from train.item_random import ItemRandom
-from train.losses.pixel import CHROMA_WEIGHT, error_on_flat, gain_db, log_magnitude, log_power
-from train.losses.skin import with_true_skin
+from train.losses.mesh import measure_mesh
+from train.losses.pixel import CHROMA_WEIGHT, gain_db, log_magnitude, log_power
 from train.losses.smooth import with_true_smooth_areas
 from train.losses.warp import warp_tensor
 from train.muon import set_rate
+from train.networks.bfloat16 import compute_blocks_in_bfloat16, compute_in_bfloat16, disable_autocast
 from train.networks.lite import UNET_GAIN
 from train.networks.on_kernel import on_kernel
 from train.networks.prior import Prior
@@ -38,35 +40,16 @@ OUTPUT_RATE = 0.25
 UNET_RATE = 0.4
 """Of the learning rate, for the UNet. At the full rate its coarse level learns to switch itself off."""
 
-PERCEPTUAL_SHARES = {
-    TEXT: 0,
-    FACES: 0,
-    LINES: 1.5,
-    "clean": 0.15,
-    "old film": 0.3,
-    "camera": 0.8,
-    "video": 1.3,
-    "soft": 2.2,
-}
-USUAL_SHARE = 0.55
-"""Of the perceptual losses, by kind of sample. They prefer a sharp wrong letter to a blurred right one,
-and the texture that they ask for keeps noise, and spoils what was only reduced or stored as JPEG."""
-
-EXACT_WEIGHT = 3.0
-"""Of the squared error of text, faces and drawings, or of all in a recipe of pixel losses. It keeps thin lines."""
-
-FLAT_WEIGHT = 2.0
-
 LOW_BAND_PX = 4
 """Side of the blocks of `loss.low_band`: a strong LPIPS changes tones and colours, which the input has right."""
-
-FINE_CHROMA_WEIGHT = 1.5
-"""Of the rest of the chroma error. Without it, coloured patterns are a cheap substitute for texture."""
 
 FAITHFUL_PERCENT = 10
 """Of samples that skip the UNet and the perceptual loss: so `--strength` goes from faithful to detailed."""
 
 SOLID_PX = 64
+
+SHIFT_RIM_PX = 16
+"""Left out of `loss.shift`: near its border a crop lacks context."""
 
 
 class BlendedGenerator(nn.Module):
@@ -78,6 +61,10 @@ class BlendedGenerator(nn.Module):
 
     def forward(self, low: Tensor, previous: Tensor, blend: Tensor, strength: Tensor) -> Tensor:
         """Return the output for a frame, (B, 6, H, W), and the previous output. blend, strength: (B, 1, 1, 1)."""
+        with disable_autocast(low):
+            return self.compute_frame(low, previous, blend, strength)
+
+    def compute_frame(self, low: Tensor, previous: Tensor, blend: Tensor, strength: Tensor) -> Tensor:
         generator, (start, flow, confidence) = self.generator, low.split([3, 2, 1], 1)
         assert isinstance(generator.autoencoder, LiteAutoencoder)
         start = start.contiguous(memory_format=torch.channels_last)
@@ -98,13 +85,17 @@ class CascadeStage:
         recipe: Recipe,
         generator: Generator,
         device: torch.device,
-        lpips: nn.Module | None,
+        lpips: Perceptual | None,
         prior: Prior | None = None,
     ) -> None:
         self.network = BlendedGenerator(generator).to(device)
         set_generator_rates(generator)
         if device.type == "cpu":
             on_kernel(self.network)
+        if recipe.loop.precision == "bf16" and computes_bf16(str(device)):
+            compute_blocks_in_bfloat16(generator)
+            if lpips is not None:
+                compute_in_bfloat16(lpips.net)
         self.modules: dict[str, nn.Module] = {"generator": self.network}
         self.learning_rates = {"generator": recipe.loop.learning_rate}
         self.judges = build_judges(recipe, prior, device)
@@ -112,14 +103,14 @@ class CascadeStage:
             if judge.module is not None:
                 self.modules[turn], self.learning_rates[turn] = judge.module, judge.learning_rate
         self.weights, self.lpips = recipe.loss, lpips
-        self.is_perceptual = bool(recipe.loss.lpips or recipe.loss.on_features or prior)
 
     def losses(self, turn: str, batch: Batch) -> dict[str, Tensor]:
-        if turn == "generator":
-            return self.generator_losses(batch)
-        if batch.step < self.weights.perceptual_from_step:
-            return {}
-        return self.judges[turn].own_losses(self.modules[turn], batch.last_frames)
+        with disable_autocast(batch.low):
+            if turn == "generator":
+                return self.generator_losses(batch)
+            if batch.step < self.weights.perceptual_from_step:
+                return {}
+            return self.judges[turn].own_losses(self.modules[turn], batch.last_frames)
 
     def generator_losses(self, batch: Batch) -> dict[str, Tensor]:
         weights, draws, low = self.weights, batch.draws, batch.low.unflatten(0, (-1, batch.frames))
@@ -131,7 +122,10 @@ class CascadeStage:
         image = self.modules["generator"](low[:, -1], previous, blend, strength)
 
         error = code_values(image - truth)
-        losses = {"luma": log_magnitude(error[:, :1]), "chroma": CHROMA_WEIGHT * log_magnitude(error[:, 1:])}
+        losses = measure_planes(error)
+        if weights.gradient:
+            slopes = torch.cat([error.diff(dim=axis).flatten(2) for axis in (2, 3)], 2)
+            losses["gradient_error"] = weights.gradient * sum(measure_planes(slopes).values())
         if weights.warp:  # flicker: how the error changes along the optical flow
             before = warp_tensor(code_values(previous - true_previous)[:, :1], low[:, -1, 3:5])
             losses["warp"] = weights.warp * log_power(low[:, -1, 5:] * (error[:, :1] - before))
@@ -139,23 +133,20 @@ class CascadeStage:
             losses["solid"] = weights.solid * self.solid_error(draws, strength)
         if batch.step < weights.perceptual_from_step:
             return losses
-        coarse = F.avg_pool2d(error, LOW_BAND_PX)
         if weights.low_band:
+            coarse = F.avg_pool2d(error, LOW_BAND_PX)
             power = log_power(coarse[:, :1]) + CHROMA_WEIGHT * log_power(coarse[:, 1:])
             losses["low_band"] = weights.low_band * power
-        fine = error[:, 1:] - F.interpolate(coarse[:, 1:], scale_factor=LOW_BAND_PX, mode="bilinear")
-        losses["fine_chroma"] = FINE_CHROMA_WEIGHT * log_magnitude(fine)
-        shares = image.new_tensor([PERCEPTUAL_SHARES.get(name, USUAL_SHARE) for name in batch.captions])
-        compared = with_true_skin(image, truth)
+        if weights.mesh:
+            losses["mesh"] = weights.mesh * measure_mesh(code_values(image - low[:, -1, :3]))
+        compared = image
         if weights.min_contrast:
-            compared = with_true_smooth_areas(compared, truth, low[:, -1, :3], weights.min_contrast)
-        exact = [not self.is_perceptual or name in (TEXT, FACES, LINES) for name in batch.captions]
-        power = log_power(error[exact, :1]) if any(exact) else image.new_zeros(())
-        losses["exact"] = EXACT_WEIGHT * sum(exact) / len(exact) * power
-        losses["flat"] = FLAT_WEIGHT * error_on_flat(error[:, :1], code_values(truth)[:, :1])
+            compared = with_true_smooth_areas(image, truth, low[:, -1, :3], weights.min_contrast)
 
         last = batch.last_frames = replace(batch, low=low[:, -1], high=truth, frames=1)
-        last.made_image, last.judged = compared.detach(), strength.flatten() * shares
+        last.made_image, last.judged = compared.detach(), strength.flatten()
+        if weights.shift:
+            losses["shift"] = weights.shift * self.measure_shift_error(last, image, previous, blend, strength)
         result = Result(compared, torch.stack(list(losses.values())).sum(), image)
         for turn, judge in self.judges.items():
             losses |= judge.generator_losses(self.modules.get(turn), last, result)
@@ -165,6 +156,20 @@ class CascadeStage:
             distances = self.lpips(*(part[used] for part in parts)) if len(used) else image.new_zeros(0)
             losses["lpips"] = weights.lpips * (last.judged[used] * distances).sum() / len(image)
         return losses | guard_losses(weights, image, truth)
+
+    def measure_shift_error(
+        self, batch: Batch, image: Tensor, previous: Tensor, blend: Tensor, strength: Tensor
+    ) -> Tensor:
+        """Return how much the result changes, in 8-bit code values, when the input moves against the generator's grids.
+
+        Jagged contours and stipple stay with those grids, and would flicker in a pan.
+        """
+        side = image.shape[-1] - LATENT_PX
+        low, previous, image = crop_parts(batch, "shift", side, batch.low, previous, image)
+        with torch.no_grad():
+            shifted = self.network(low, previous, blend, strength)
+        inner = slice(SHIFT_RIM_PX, -SHIFT_RIM_PX)
+        return code_values(image - shifted)[..., inner, inner].abs().sum(1).mean()
 
     def solid_error(self, draws: ItemRandom, strength: Tensor) -> Tensor:
         """Return the error on an image of one colour for every second item, from grey to fully saturated."""
@@ -216,6 +221,11 @@ def set_generator_rates(generator: Generator, share: float = 1.0) -> None:
     gains = {"conv_in.weight": UNET_GAIN, "conv_out.weight": 1 / UNET_GAIN}
     for name, weight in generator.unet.named_parameters():
         set_rate(weight, share * UNET_RATE * gains.get(name, 1))
+
+
+def measure_planes(error: Tensor) -> dict[str, Tensor]:
+    """Return the losses of an error in YUV, (B, 3, ...)."""
+    return {"luma": log_magnitude(error[:, :1]), "chroma": CHROMA_WEIGHT * log_magnitude(error[:, 1:])}
 
 
 def nonzero(tensor: Tensor) -> Tensor:

@@ -1,7 +1,7 @@
 """Make the shots that a cascade learns from: reduced by 2 to 4, encoded, then doubled."""
 
 from itertools import pairwise
-from typing import NamedTuple, cast
+from typing import cast
 
 import cv2
 import numpy as np
@@ -11,18 +11,19 @@ from numpy.typing import NDArray
 from image_core.bundle import Bundle
 from image_core.compact.upscaler import CompactUpscaler
 from image_core.errors import RecipeError
-from image_core.images import ImageArray, resize_bicubic
+from image_core.images import ImageArray, with_depth
 from image_core.kinds import COMPACT
 from image_core.models.catalogue import find_model
 from image_core.models.identity import weights_digest
-from image_core.storage.files import replacing
+from image_core.options import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
 from osediff_video.flow.matching import match_images
 from train.data.shots import scenes
+from train.data.shots.cache import DoubledShot, load_shot
 from train.data.shots.compression import FILTERS, Yuv420, encode_shot, pick, scale_shot, subsample_chroma
 from train.data.shots.footage import Frames, blurred
 from train.data.shots.pool import ShotPool
-from train.data.shots.scenes import HEIGHT, WIDTH
+from train.data.shots.scenes import WIDTH
 from train.settings.data import DataConfig
 
 KEPT_FRAMES = 8
@@ -30,22 +31,11 @@ KEPT_FRAMES = 8
 
 FACTORS = {4.0: 0.76, 3.2: 0.1, 8 / 3: 0.06, 2.0: 0.08}
 
-VERSION = 6
+VERSION = 7
 """Counts up when shots change, so that cached ones are not used."""
 
 TEXT_EVERY = 10
 """Every tenth shot is a page of text."""
-
-
-class DoubledShot(NamedTuple):
-    """Hold the ground truth and the generator's input, (T, H, W, 3) RGB, and on the source's grid the motion.
-
-    motion: optical flow to the previous frame in pixels of the ground truth, right and down, and its confidence.
-    """
-
-    high: NDArray[np.uint8]
-    start: NDArray[np.uint8]
-    motion: NDArray[np.float16]
 
 
 class DoubledPool:
@@ -63,21 +53,16 @@ class DoubledPool:
     @property
     def model(self) -> CompactUpscaler:
         if self.loaded is None:
-            self.loaded = cast(CompactUpscaler, load_upscaler(str(self.bundle.path), device="cpu"))
+            self.loaded = cast(CompactUpscaler, load_upscaler(str(self.bundle.path), UpscaleOptions(2), device="cpu"))
             self.loaded.estimator = None  # the network for clean sources alone
         return self.loaded
 
     def __getitem__(self, number: int) -> DoubledShot:
-        path = self.folder / f"{number:06d}.npy"
-        if not path.is_file():
+        def make() -> DoubledShot:
             rng = np.random.default_rng((*self.scenes.seed, number))
-            shot = self.scenes.reader.draw_usable(lambda: self.make(rng, is_text(number)))
-            layout = [(name, array.dtype, array.shape) for name, array in shot._asdict().items()]
-            self.folder.mkdir(parents=True, exist_ok=True)
-            with replacing(path) as part:
-                np.save(part, np.array([tuple(shot)], layout))
-        stored = np.load(path, mmap_mode="r")[0]
-        return DoubledShot(*(stored[name] for name in DoubledShot._fields))
+            return self.scenes.reader.draw_usable(lambda: self.make(rng, is_text(number)))
+
+        return load_shot(self.folder / f"{number:06d}.npy", make)
 
     def make(self, rng: Generator, text: bool) -> DoubledShot:
         scene = self.scenes.text_scene(rng) if text else self.scenes.scene(rng)
@@ -85,13 +70,13 @@ class DoubledPool:
         factor = float(rng.choice(list(FACTORS), p=list(FACTORS.values())))
         low = scale_shot(subsample_chroma(soften_shot(high, factor, rng)), pick(FILTERS, rng), factor)
         images = scenes.to_rgb(with_full_chroma(encode_shot(with_noise(low, rng), rng)))
-        starts = [self.make_start(image, (HEIGHT, WIDTH)) for image in images[-KEPT_FRAMES:]]
+        starts = [self.make_start(image) for image in images[-KEPT_FRAMES:]]
         motion = match_shot(images[-KEPT_FRAMES - 1 :], WIDTH / images.shape[2])
-        return DoubledShot(scenes.to_rgb(high[-KEPT_FRAMES:]), np.stack(starts), motion)
+        return DoubledShot(scenes.to_rgb(high[-KEPT_FRAMES:]), np.stack(starts), motion, images[-KEPT_FRAMES:])
 
-    def make_start(self, image: ImageArray, size: tuple[int, int]) -> ImageArray:
+    def make_start(self, image: ImageArray) -> NDArray[np.uint16]:
         """Return what the generator starts from in a single image."""
-        return resize_bicubic(self.model([image])[0], *size)
+        return np.asarray(self.model([with_depth(image, np.uint16)])[0], np.uint16)
 
 
 def match_shot(images: NDArray[np.uint8], factor: float) -> NDArray[np.float16]:

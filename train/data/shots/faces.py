@@ -10,6 +10,8 @@ from numpy.random import Generator
 from numpy.typing import NDArray
 
 from image_core.errors import RecipeError
+from osediff_video.suffixes import IMAGES
+from train.data.files import list_files
 from train.data.reader import read_training_image
 
 Head = NDArray[np.uint8]
@@ -31,7 +33,10 @@ def read_table(folder: Path, table: Path) -> list[tuple[Path, list[float]]]:
 
 
 def read_faces(folder: Path, table: Path) -> list[Head]:
-    """Cut out the heads that a table names. Raises RecipeError."""
+    """Cut out the heads that a table names, or take those of a folder of portraits. Raises RecipeError."""
+    if table.is_dir():
+        portraits = list_files(table, IMAGES, "images", "data.shots.faces")
+        return [cut_top_square(read_training_image(path)) for path in portraits]
     try:
         faces = read_table(folder, table)
     except OSError as error:
@@ -42,6 +47,12 @@ def read_faces(folder: Path, table: Path) -> list[Head]:
         np.asarray(cv2.getRectSubPix(read_training_image(path), (max(1, round(HEAD_FACES * width)),) * 2, (x, y)))
         for path, (x, y, width) in faces
     ]
+
+
+def cut_top_square(portrait: Head) -> Head:
+    side = min(portrait.shape[:2])
+    left = (portrait.shape[1] - side) // 2
+    return portrait[:side, left : left + side]
 
 
 def tiled_faces(heads: Sequence[Head], side: int, rng: Generator) -> Head:

@@ -7,25 +7,25 @@ import numpy as np
 from numpy.random import Generator
 from numpy.typing import NDArray
 
-from image_core.compact.doubler import Doubled, FrameInput, Neighbour
+from image_core.compact.doubler import Doubled, Floats, FrameInput, Neighbour
+from image_core.compact.images import double_bicubic
 from image_core.compact.upscaler import CompactUpscaler
 from image_core.controls import CALIBRATIONS, Controls, apply_calibration
 from image_core.errors import RecipeError
-from image_core.images import resize_bicubic
 from image_core.models.identity import weights_digest
 from image_core.options import UpscaleOptions
+from image_core.upscalers.added_detail import round_to_16_bits
 from image_core.upscalers.by_name import load_upscaler
 from train.data.shots import scenes
+from train.data.shots.cache import DoubledShot
 from train.data.shots.compression import Yuv420
-from train.data.shots.damage import packed
 from train.data.shots.damaged_pool import DamagedPool
-from train.data.shots.doubled import KEPT_FRAMES, DoubledPool, DoubledShot, find_doubler, match_shot, with_full_chroma
+from train.data.shots.doubled import KEPT_FRAMES, DoubledPool, find_doubler, match_shot, with_full_chroma
 from train.data.shots.pool import estimate_flows
 from train.data.shots.samples import keeps_grain, misjudged, planes
-from train.data.shots.scenes import HEIGHT, WIDTH
 from train.settings.data import DataConfig
 
-VERSION = 3
+VERSION = 4
 """Counts up when shots change, so that cached ones are not used."""
 
 FACTORS = {4.0: 0.85, 3.2: 0.15}
@@ -65,10 +65,10 @@ class RestoredPool(DoubledPool):
         # without auto's extra sharpening, which the generator would learn to undo
         chosen = apply_calibration(CALIBRATIONS["faithful"], options, found, is_image=True)
         model = self.model.with_options(UpscaleOptions(2, **chosen._asdict()))
-        doubled = [packed(luma[None], chroma[None]) for luma, chroma in restore_shot(cast(CompactUpscaler, model), low)]
-        starts = [resize_bicubic(image, HEIGHT, WIDTH) for image in to_rgb(np.concatenate(doubled[-KEPT_FRAMES:]))]
+        doubled = list(restore_shot(cast(CompactUpscaler, model), low))
+        starts = [to_deep_rgb(*frame) for frame in doubled[-KEPT_FRAMES:]]
         motion = match_shot(to_rgb(low[-KEPT_FRAMES - 1 :]), factor)
-        return DoubledShot(scenes.to_rgb(high[-KEPT_FRAMES:]), np.stack(starts), motion)
+        return DoubledShot(scenes.to_rgb(high[-KEPT_FRAMES:]), np.stack(starts), motion, to_rgb(low[-KEPT_FRAMES:]))
 
 
 def restore_shot(model: CompactUpscaler, low: Yuv420) -> Iterator[Doubled]:
@@ -85,3 +85,9 @@ def restore_shot(model: CompactUpscaler, low: Yuv420) -> Iterator[Doubled]:
 
 def to_rgb(shot: Yuv420) -> NDArray[np.uint8]:
     return scenes.to_rgb(with_full_chroma(shot))
+
+
+def to_deep_rgb(luma: Floats, chroma: Floats) -> NDArray[np.uint16]:
+    """Convert the restoration's planes to 16 bits, as a job does: rounding to 8 would hide faint texture."""
+    yuv = np.dstack([luma, *double_bicubic(chroma)])
+    return round_to_16_bits(scenes.to_rgb(yuv[None])[0] * np.float32(257))
