@@ -24,7 +24,7 @@ BACKBONES = {"vgg": VGG16_Weights.IMAGENET1K_V1.url, "alex": AlexNet_Weights.IMA
 class Perceptual(nn.Module):
     """Measure the distance of two images, frozen: gradients reach the images only."""
 
-    def __init__(self, model: "lpips.LPIPS | Perceptual") -> None:
+    def __init__(self, model: lpips.LPIPS) -> None:
         super().__init__()
         self.scaling_layer, self.net, self.lins = model.scaling_layer, model.net, model.lins
         self.requires_grad_(False).train(False)

@@ -27,8 +27,8 @@ class AddedDetail(RestoredUpscaler):
         self.identity += f" after{compact.identity.removeprefix(compact.name)}"
 
     def choose_restoration_options(self) -> UpscaleOptions:
-        controls: dict[str, Any] = given_controls(self.options)
-        return replace(self.compact.options, color_fix=self.color_fix, **controls)
+        own: dict[str, Any] = given_controls(self.options) | {"color_fix": self.color_fix}
+        return replace(self.compact.options, **own)
 
     def choose_model_options(self, options: UpscaleOptions) -> UpscaleOptions:
         return strip_restoration_options(options)

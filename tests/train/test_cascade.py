@@ -15,7 +15,6 @@ from image_core.options import Draws
 from image_core.upscalers.interface import BlendProfile, Request
 from image_core.upscalers.uncertainty import measure_spread
 from image_core.vulkan.gpus import find_gpu
-from image_core.vulkan.modules import ExternalUNet
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale_frames
 from osediff_video.flow.warp import resize_flow
 from osediff_video.options import Order
@@ -173,4 +172,4 @@ def test_other_engines_agree_with_torch(trained, engine, package):
         load_upscaler(str(trained), engine=e, precision="fp32", report=said.append) for e in ("torch", engine)
     )
     assert np.abs(other(image)[0].astype(int) - plain(image)[0]).mean() < 0.05
-    assert isinstance(other.generator.unet, ExternalUNet) and not any("on the CPU" in line for line in said)
+    assert other.uses_vulkan and not other.uses_torch and not any("on the CPU" in line for line in said)

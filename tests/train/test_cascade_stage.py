@@ -1,5 +1,6 @@
 """The samples, losses and settings that a cascade learns from."""
 
+import dataclasses
 import math
 from functools import partial
 
@@ -14,6 +15,7 @@ from image_core.images import resize_bicubic
 from tests.support.tiny_compact import pan
 from tests.support.train_recipes import ROOT, tiny_plain_cascade
 from train.batch import Batch
+from train.compat.runs import describe_update
 from train.data.shots.doubled import DoubledPool
 from train.data.shots.doubled_samples import STILLS_PER_SHOT, DoubledSamples, sharpen_edges
 from train.item_random import ItemRandom
@@ -97,6 +99,13 @@ def test_the_first_samples_start_from_their_sources(small):
         before, after = (DoubledSamples(data, 0, 2)[number] for data in (usual, changed))
         assert torch.equal(before.high, after.high)
         assert torch.equal(before.low, after.low) == (number == 1)
+
+
+def test_a_run_of_an_earlier_release_is_told_of_the_new_losses(small):
+    content = {"recipe": dataclasses.asdict(load_recipe(RECIPE, small)), "prompts": []}
+    assert describe_update(content, "bicubic", whole=False) == []
+    del content["recipe"]["loss"]["mesh"]
+    assert "today's sampling and losses" in describe_update(content, "bicubic", whole=False)[0]
 
 
 def test_bfloat16_computes_the_blocks_and_lpips_but_no_pixels(small, monkeypatch):

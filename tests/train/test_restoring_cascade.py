@@ -120,7 +120,8 @@ def test_other_factors_and_single_frames_stay_close_to_the_source(untrained, tmp
 def test_the_start_of_a_shot_lies_on_its_ground_truth(small):
     shot = RestoredPool(load_recipe(RECIPE, (*small, "data.drawn=0")).data)[0]
     shifts = [(0, 0, 0), *np.eye(3, dtype=int), *-np.eye(3, dtype=int)]  # by a frame, a row or a column
-    errors = [(np.roll(shot.start, shift, (0, 1, 2)).astype(int) - shot.high).std() for shift in shifts]
+    start = np.stack([resize_bicubic(frame, *shot.high.shape[1:3]) for frame in shot.start]) / 257
+    errors = [(np.roll(start, shift, (0, 1, 2)) - shot.high).std() for shift in shifts]
     assert np.argmin(errors) == 0
 
 
@@ -144,7 +145,7 @@ def test_the_faithful_recipe_continues_a_model_with_its_shape_and_controls(small
     recipe, said = load_recipe(RECIPE.with_stem("lite-restoration-faithful"), words), []
     run(recipe, tmp_path / "run", said.append)
     model = load_upscaler(str(export_run(tmp_path / "run", recipe, tmp_path / "model")), device="cpu")
-    assert "generator/exact" in said[-1] and "generator/lpips" not in said[-1]
+    assert "generator/grid" in said[-1] and "generator/lpips" not in said[-1]
     assert model.controls == CONTROLS
 
 

@@ -18,7 +18,7 @@ def compute_in_bfloat16(module: nn.Module) -> None:
             result = forward(values)
         return result.float() if isinstance(result, Tensor) else [part.float() for part in result]
 
-    module.forward = run  # type: ignore[method-assign]
+    module.forward = run
 
 
 def compute_blocks_in_bfloat16(generator: nn.Module) -> None:

@@ -125,7 +125,7 @@ class CascadeStage:
         losses = measure_planes(error)
         if weights.gradient:
             slopes = torch.cat([error.diff(dim=axis).flatten(2) for axis in (2, 3)], 2)
-            losses["gradient_error"] = weights.gradient * sum(measure_planes(slopes).values())
+            losses["gradient_error"] = weights.gradient * torch.stack([*measure_planes(slopes).values()]).sum()
         if weights.warp:  # flicker: how the error changes along the optical flow
             before = warp_tensor(code_values(previous - true_previous)[:, :1], low[:, -1, 3:5])
             losses["warp"] = weights.warp * log_power(low[:, -1, 5:] * (error[:, :1] - before))

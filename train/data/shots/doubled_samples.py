@@ -76,7 +76,7 @@ def draw_sequence(shot: DoubledShot, most_frames: int, rng: Generator) -> Double
     """Return at least two consecutive frames, if `most_frames` allows it."""
     count = int(rng.integers(min(2, most_frames), most_frames + 1))
     first = int(rng.integers(len(shot.high) - count + 1))
-    return DoubledShot(*(array[first : first + count] for array in shot))
+    return DoubledShot._make(array[first : first + count] for array in shot)
 
 
 def cut_crops(shot: DoubledShot, side: int, sharpen: float, rng: Generator) -> Crops:
