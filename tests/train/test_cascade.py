@@ -15,6 +15,7 @@ from image_core.options import Draws
 from image_core.upscalers.interface import BlendProfile, Request
 from image_core.upscalers.uncertainty import measure_spread
 from image_core.vulkan.gpus import find_gpu
+from image_core.vulkan.modules import ExternalUNet
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale_frames
 from osediff_video.flow.warp import resize_flow
 from osediff_video.options import Order
@@ -163,7 +164,9 @@ def test_the_kernel_and_the_network_for_onnx_agree_with_torch(trained, size):
 
 
 @pytest.mark.parametrize(("engine", "package"), [("vulkan", "ncnn")])
-def test_other_engines_agree_with_torch(trained, engine, package):
+@pytest.mark.parametrize("is_covered", [True, False])
+def test_other_engines_agree_with_torch(trained, monkeypatch, engine, package, is_covered):
+    monkeypatch.setattr("image_core.engines.kernel.is_generator_covered", lambda *_: is_covered)
     pytest.importorskip(package, reason=f"the extra {engine} is not installed")
     if engine == "vulkan" and find_gpu() is None:
         pytest.skip("no driver for Vulkan")
@@ -172,4 +175,5 @@ def test_other_engines_agree_with_torch(trained, engine, package):
         load_upscaler(str(trained), engine=e, precision="fp32", report=said.append) for e in ("torch", engine)
     )
     assert np.abs(other(image)[0].astype(int) - plain(image)[0]).mean() < 0.05
-    assert other.uses_vulkan and not other.uses_torch and not any("on the CPU" in line for line in said)
+    assert isinstance(other.generator.unet, ExternalUNet) != is_covered
+    assert other.uses_vulkan and not any("on the CPU" in line for line in said)

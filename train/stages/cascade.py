@@ -154,7 +154,7 @@ class CascadeStage:
             parts = crop_parts(last, "lpips", weights.lpips_px or image.shape[-1] - LATENT_PX, truth, compared)
             used = nonzero(last.judged[:, None])
             distances = self.lpips(*(part[used] for part in parts)) if len(used) else image.new_zeros(0)
-            losses["lpips"] = weights.lpips * (last.judged[used] * distances).sum() / len(image)
+            losses["lpips"] = weights.lpips * distances.sum() / len(image)
         return losses | guard_losses(weights, image, truth)
 
     def measure_shift_error(
