@@ -1,7 +1,7 @@
 """Measure the mesh that a model draws: peaks in the mean spectrum of its results, in dB over their surroundings.
 
 The sources are the middles of the Kodak pictures, reduced and stored as JPEG, since clean images show a mesh best.
-For each period, in output pixels, the highest peak counts. Content has no peak: a resize gives about 2 dB.
+For each period, in output pixels, the highest peak counts. Content has no peak: a resize gives up to 3 dB.
 """
 
 import argparse

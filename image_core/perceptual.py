@@ -14,7 +14,6 @@ from torch import Tensor, nn
 from torchvision.models import AlexNet_Weights, VGG16_Weights
 
 from image_core.errors import CheckpointError
-from image_core.models import vgg16
 from image_core.storage.tensors import read_checkpoint
 
 LPIPS_LEAST_SIDE_PX = 32  # AlexNet has nothing left below
@@ -64,32 +63,26 @@ def unit_length(features: Tensor) -> Tensor:
     return features / ((features.square().sum(1, keepdim=True) + 1e-20).sqrt() + 1e-10)
 
 
-def find_backbone(network: str, named: Path | None = None) -> Path:
-    """Return the file that was named, else that in torch's hub cache, else a pulled VGG16. Raises CheckpointError."""
-    url = BACKBONES[network]
-    path = named or Path(torch.hub.get_dir()) / "checkpoints" / url.rpartition("/")[2]
-    if path.is_file():
-        return path
-    commands = f'`curl -fL --create-dirs -o "{path}" {url}`'
-    if network == "vgg" and named is None:
-        if pulled := vgg16.find_vgg16():
-            return pulled
-        commands = f"`osediff-video models pull {vgg16.NAME}` or {commands}"
-    raise CheckpointError(
-        f"{path}: no such file. LPIPS ({network}) needs torchvision's ImageNet weights; download them with {commands}"
-    )
+def locate_in_torch_cache(network: str) -> Path:
+    """Return where torchvision keeps the ImageNet weights of a network."""
+    return Path(torch.hub.get_dir()) / "checkpoints" / BACKBONES[network].rpartition("/")[2]
 
 
 def load_lpips(network: Literal["vgg", "alex"], backbone: Path | None = None) -> Perceptual:
     """Load LPIPS on VGG16 (for training) or AlexNet (for the published tables), on the CPU.
 
-    backbone: torchvision's state dict of that network; by default see `find_backbone`. Nothing is downloaded:
+    backbone: torchvision's state dict of that network; by default the one in torch's hub cache. Nothing is downloaded:
     raises CheckpointError with a command that downloads it when the file is missing, and when it holds another network.
     """
     if network not in BACKBONES:
         raise ValueError(f"network must be one of {', '.join(BACKBONES)}, got {network!r}")
     url = BACKBONES[network]
-    path = find_backbone(network, backbone)
+    path = backbone or locate_in_torch_cache(network)
+    if not path.is_file():
+        raise CheckpointError(
+            f"{path}: no such file. LPIPS ({network}) needs torchvision's ImageNet weights; download them with "
+            f'`curl -fL --create-dirs -o "{path}" {url}`'
+        )
     with warnings.catch_warnings():
         # the package asks torchvision for an empty network in words of an older version
         warnings.filterwarnings("ignore", category=UserWarning, module="torchvision")

@@ -7,8 +7,9 @@ import torch
 from torch import Tensor, nn
 
 from image_core.errors import RecipeError
+from image_core.models import vgg16
 from image_core.models.base import load_unet, read_alpha_bars
-from image_core.perceptual import Perceptual, load_lpips
+from image_core.perceptual import Perceptual, load_lpips, locate_in_torch_cache
 from image_core.storage.tensors import read_safetensors
 from train.batch import Batch
 from train.data.samples import training_images
@@ -131,7 +132,16 @@ def load_perceptual(loss: LossConfig) -> Perceptual:
     """Load the distance that the recipe names. Raises CheckpointError where its weights are not on this machine."""
     if loss.lpips_network == "st-alex":
         return load_shift_tolerant("alex")
-    return load_lpips(loss.lpips_network, Path(loss.lpips_backbone) if loss.lpips_backbone else None)
+    return load_lpips(loss.lpips_network, find_backbone(loss))
+
+
+def find_backbone(loss: LossConfig) -> Path | None:
+    """Return the ImageNet weights that the recipe names, or a pulled VGG16. None stands for torch's cache."""
+    if loss.lpips_backbone:
+        return Path(loss.lpips_backbone)
+    if loss.lpips_network == "vgg" and not locate_in_torch_cache("vgg").is_file():
+        return vgg16.find_vgg16()
+    return None
 
 
 def block_latent(recipe: Recipe) -> BlockLatent:

@@ -1,7 +1,5 @@
 """`models pull vgg16` downloads the weights of the paper's LPIPS, and every recipe finds them."""
 
-from pathlib import Path
-
 import pytest
 import torch
 from torch.nn import functional as F
@@ -9,13 +7,13 @@ from torch.nn import functional as F
 from image_core.errors import CheckpointError
 from image_core.images import to_tensor
 from image_core.models import vgg16
-from image_core.perceptual import find_backbone
 from image_core.storage.files import sha256
 from tests.support.photographs import draw_photograph
 from tests.video import test_chain as runs
 from train.losses.fast_lpips import accelerated
+from train.preflight import check_lpips
 from train.settings.losses import LossConfig
-from train.stage import load_perceptual
+from train.stage import find_backbone, load_perceptual
 
 REAL_WEIGHTS = vgg16.find_vgg16()  # before the fixtures hide the user's cache
 
@@ -30,7 +28,7 @@ def empty_caches(tmp_path, monkeypatch):
 @pytest.mark.usefixtures("empty_caches")
 def test_the_command_that_the_error_names_downloads_the_weights(hub, monkeypatch):
     with pytest.raises(CheckpointError, match="`osediff-video models pull vgg16`"):
-        find_backbone("vgg")
+        check_lpips(LossConfig(lpips=1))
     assert not hub.seen
     served = hub.root / vgg16.REPOSITORY / vgg16.FILE
     served.parent.mkdir(parents=True)
@@ -40,9 +38,9 @@ def test_the_command_that_the_error_names_downloads_the_weights(hub, monkeypatch
     template = f"{hub.address}/{{repo_id}}/resolve/{{revision}}/{{filename}}"
     monkeypatch.setattr("huggingface_hub.constants.HUGGINGFACE_CO_URL_TEMPLATE", template)
     assert "BSD-3-Clause" in runs.call(["models", "pull", "vgg16"])
-    assert find_backbone("vgg").read_text() == "weights"
+    assert find_backbone(LossConfig()).read_text() == "weights"
     with pytest.raises(CheckpointError, match="no such file"):
-        find_backbone("vgg", Path("misspelled.pth"))
+        check_lpips(LossConfig(lpips=1, lpips_backbone="misspelled.pth"))
 
 
 @pytest.mark.integration

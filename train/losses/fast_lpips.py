@@ -29,7 +29,7 @@ class StridedStem(nn.Module):
 
 
 class FastPerceptual(Perceptual):
-    """Expand the squared difference of the normalized features, which takes a third of the passes over them."""
+    """Expand the squared difference of the normalized features, which takes fewer passes over them."""
 
     def compare_features(self, head: nn.Module, first: Tensor, second: Tensor) -> Tensor:
         weights = next(head.parameters()).flatten()

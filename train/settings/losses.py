@@ -18,9 +18,9 @@ class LossConfig:
     """Weigh each part of the generator's loss; a part of weight 0 is left out, and what it would need is not loaded.
 
     pixel: "mse" or "charbonnier". lpips: with lpips_network "vgg" or "alex", lpips_backbone a file with its
-    ImageNet weights (empty: torch's cache, or what `models pull vgg16` has downloaded);
-    or "st-alex", the shift-tolerant one that the package
-    stlpips-pytorch brings whole. lpips_px: side of the part of a sample that it sees, each time another; 0 is all, but
+    ImageNet weights (empty: torch's cache, or what `models pull vgg16` has downloaded); or "st-alex", the
+    shift-tolerant one that the package stlpips-pytorch brings whole.
+    lpips_px: side of the part of a sample that it sees, each time another; 0 is all, but
     for 8 px of the lite model's. latent: mean absolute distance to the latent of the target (lite only).
     adversarial, feature_matching: of a patch discriminator, which sees "colour" or, so that it asks for no coloured
     rims, "grey" (discriminator). spared: its verdict counts nothing for an image that lost no more than a resize loses,
