@@ -1,7 +1,5 @@
 """Provide the shots that the restoration network learns from: a sharp, clean ground truth and a damaged source."""
 
-from pathlib import Path
-
 import cv2
 import numpy as np
 from numpy.random import Generator
@@ -11,7 +9,7 @@ from image_core.controls import Controls
 from train.data.shots import scenes
 from train.data.shots.compression import Yuv420, subsample_chroma
 from train.data.shots.damage import DIRECT_SHARE, damaged, draw_grain, each, noise, resizer
-from train.data.shots.faces import read_faces, tiled_faces
+from train.data.shots.faces import tiled_faces
 from train.data.shots.footage import Frames, cut_shot, resized
 from train.data.shots.graphics import SIDE, collage
 from train.data.shots.pool import LAYOUT, Shot, ShotPool, estimate_flows
@@ -36,8 +34,7 @@ class DamagedPool(ShotPool):
 
     def __init__(self, data: DataConfig, held_out: bool = False) -> None:
         super().__init__(data, held_out)
-        self.heads = read_faces(Path(data.folder), Path(data.shots.faces)) if data.shots.faces and not held_out else []
-        self.folder = self.folder.with_name(f"{self.folder.name}-damaged-{VERSION}-{len(self.heads)}")
+        self.folder = self.folder.with_name(f"{self.folder.name}-damaged-{VERSION}")
 
     def draw(self, progress: float, rng: Generator) -> Shot:
         window = min(WINDOW, self.data.shots.count)

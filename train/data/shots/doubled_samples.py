@@ -48,7 +48,7 @@ class DoubledSamples(Dataset[Sample[str]]):
         for kind in data.mixture.keys() - KINDS:
             raise RecipeError(f"data.mixture: unknown degradation {kind!r}; there are {', '.join(KINDS)}")
         self.pool = (RestoredPool if data.shots.damaged else DoubledPool)(data, held_out)
-        self.stills = StillPool(data, self.pool, held_out)
+        self.stills = StillPool(data, self.pool)
         self.data = data
         self.seed = seed
         self.length = length

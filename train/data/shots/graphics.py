@@ -38,8 +38,11 @@ def square(photo: Rgb) -> Rgb:
     return cv2.resize(photo[:side, :side], (SIDE, SIDE), interpolation=cv2.INTER_AREA)
 
 
-def cartoon(photo: Rgb, rng: Generator) -> Rgb:
-    """Redraw a photograph as cel animation: flat regions, most of them with an ink outline of varying width."""
+def cartoon(photo: Rgb, rng: Generator, ink_range: float = 5) -> Rgb:
+    """Redraw a photograph as cel animation: flat regions, most of them with an ink outline of varying width.
+
+    ink_range: how many times wider the widest outline is than the thinnest, of 2/3 pixel.
+    """
     side = 3 * SIDE  # averaged down at the end, for smooth edges
     smooth = cv2.GaussianBlur(photo.astype(np.float32), (0, 0), rng.uniform(1.5, 6))
     canvas = np.empty((side, side, 3), np.uint8)
@@ -59,7 +62,7 @@ def cartoon(photo: Rgb, rng: Generator) -> Rgb:
         fill = smooth[inside].mean(0) + rng.normal(0, 25, 3)
         cv2.fillPoly(canvas, outlines, fill.clip(0, 255).tolist(), cv2.LINE_AA)
         if rng.random() < 0.7:
-            cv2.polylines(canvas, outlines, True, ink, round(2 * 5 ** rng.random()), cv2.LINE_AA)
+            cv2.polylines(canvas, outlines, True, ink, round(2 * ink_range ** rng.random()), cv2.LINE_AA)
     return cv2.resize(canvas, (SIDE, SIDE), interpolation=cv2.INTER_AREA)
 
 

@@ -19,6 +19,7 @@ from train.data.identity import identify_files
 from train.data.reader import Reader
 from train.data.shots import scenes
 from train.data.shots.compression import Yuv420, degrade_shot, subsample_chroma
+from train.data.shots.faces import read_faces
 from train.data.shots.footage import Frames, cut_shot, draw_footage, draw_weights, resized
 from train.data.shots.graphics import graphic, screen, square
 from train.data.shots.scenes import FRAMES, HEIGHT, WIDTH
@@ -58,12 +59,16 @@ class ShotPool:
         self.weights = draw_weights(self.sources.videos)
         fonts = data.shots.fonts
         self.fonts = list_files(Path(fonts), (".otf", ".ttf"), "fonts", "data.shots.fonts") if fonts else []
+        faces = "" if held_out else data.shots.faces
+        self.heads = read_faces(Path(data.folder), Path(faces)) if faces else []
         self.seed = (0, 1) if held_out else (data.shots.seed, 0)
         self.cache = Path(data.shots.folder or platformdirs.user_cache_path("osediff-video") / "shots")
         self.reader = Reader(data)
         files = identify_files([*self.sources.images, *self.sources.videos, *self.fonts])
-        identity = json.dumps([self.seed, data.clip_share, data.drawn, files])
-        self.folder = self.cache / hashlib.sha256(identity.encode()).hexdigest()[:12]
+        identity = hashlib.sha256(json.dumps([self.seed, data.clip_share, data.drawn, files]).encode())
+        for head in self.heads:
+            identity.update(head.tobytes())
+        self.folder = self.cache / identity.hexdigest()[:12]
 
     def __getitem__(self, number: int) -> Shot:
         path = self.path(number)

@@ -2,7 +2,6 @@
 
 import hashlib
 import json
-from pathlib import Path
 
 import cv2
 import numpy as np
@@ -12,11 +11,11 @@ from train.data.contours import patch
 from train.data.damage import MATERIALS, damage, jpeg
 from train.data.shots.cache import DoubledShot, load_shot
 from train.data.shots.doubled import DoubledPool
-from train.data.shots.faces import Head, read_faces, tiled_faces
-from train.data.shots.graphics import Rgb, collage, graphic
+from train.data.shots.faces import tiled_faces
+from train.data.shots.graphics import Rgb, cartoon, collage, graphic, square
 from train.settings.data import DataConfig
 
-VERSION = 1
+VERSION = 2
 """Counts up when the images change, so that cached ones are not used."""
 
 SIDE_PX = 288
@@ -28,8 +27,12 @@ FACTORS = {4: 0.84, 3: 0.1, 2: 0.06}
 """Probabilities for the kinds of `MATERIALS`. The published degradations are always x4."""
 
 FACE_SHARE = 0.1
-COLLAGE_SHARE = 0.35
+COLLAGE_SHARE = 0.3
+BOLD_CARTOON_SHARE = 0.2
 """Of the drawn images."""
+
+BOLD_INK = 13
+"""The outlines of real animation are a source pixel or two wide, which is more than `graphic` draws."""
 
 DEFOCUSED_SHARE = 0.1
 """Of images with a blurred background, which has to stay blurred."""
@@ -41,14 +44,11 @@ SHARP_LAPLACIAN = 22
 class StillPool:
     """Make each image when it is first needed, and keep it beside the shots. Raises RecipeError."""
 
-    def __init__(self, data: DataConfig, shots: DoubledPool, held_out: bool = False) -> None:
+    def __init__(self, data: DataConfig, shots: DoubledPool) -> None:
         self.shots = shots
         self.drawn = data.drawn
-        self.heads: list[Head] = []
-        if data.shots.faces and not held_out:
-            self.heads = read_faces(Path(data.folder), Path(data.shots.faces))
         self.mixture = weigh_still_kinds(data.mixture)
-        identity = json.dumps([self.mixture, len(self.heads), VERSION])
+        identity = json.dumps([self.mixture, VERSION])
         self.folder = shots.folder / f"stills-{hashlib.sha256(identity.encode()).hexdigest()[:12]}"
 
     def __getitem__(self, number: int) -> DoubledShot:
@@ -72,9 +72,12 @@ class StillPool:
         """Return a photograph, faces or a drawing."""
         scenes = self.shots.scenes
         if rng.random() >= self.drawn:
-            has_faces = self.heads and rng.random() < FACE_SHARE
-            return tiled_faces(self.heads, SIDE_PX, rng) if has_faces else self.draw_photo(rng)
-        if rng.random() < COLLAGE_SHARE:
+            has_faces = scenes.heads and rng.random() < FACE_SHARE
+            return tiled_faces(scenes.heads, SIDE_PX, rng) if has_faces else self.draw_photo(rng)
+        kind = rng.random()
+        if kind < BOLD_CARTOON_SHARE:
+            page = cartoon(square(scenes.photo(rng)), rng, BOLD_INK)
+        elif kind < BOLD_CARTOON_SHARE + COLLAGE_SHARE:
             page = collage([scenes.photo(rng) for _ in range(3)], scenes.fonts, rng)
         else:
             page = graphic(scenes.photo(rng), scenes.fonts, rng)
