@@ -4,7 +4,6 @@ import logging
 import math
 import time
 from contextlib import closing
-from dataclasses import replace
 from pathlib import Path
 
 import torch
@@ -68,10 +67,8 @@ def run(
         for note in (*notes, *describe_data(recipe), *update):
             log.error(note)  # the command hides the warnings of libraries
     torch.manual_seed(config.seed)  # new weights are the same in every process
-    # a checkpoint holds all of a lite model, whose start may have been replaced since; freeze_base requires a start
-    is_complete = saved and recipe.model == "lite" and not recipe.lora.freeze_base
-    started = replace(recipe, start=replace(recipe.start, generator="")) if is_complete else recipe
-    stage = build_stage(with_negative_prompt(with_starts(started, out.parent), prompts.sources), device)
+    stored = next(iter(saved["modules"].values())) if saved else None
+    stage = build_stage(with_negative_prompt(with_starts(recipe, out.parent), prompts.sources), device, stored)
     state = TrainState(stage.modules, stage.learning_rates, config, per_step)
     for turn in stage.modules:
         if accelerator.distributed_type == DistributedType.FSDP:  # it cuts memory into rows: not channels last

@@ -18,7 +18,7 @@ class Muon(torch.optim.AdamW):
 
     def __init__(self, parameters: Iterable[nn.Parameter], lr: float, weight_decay: float) -> None:
         parameters = list(parameters)
-        hidden = [parameter for parameter in parameters if parameter.ndim > 1][:-1]
+        *hidden, self.last_weight = (parameter for parameter in parameters if parameter.ndim > 1)
         others = [parameter for parameter in parameters if not any(parameter is weight for weight in hidden)]
         groups: list[dict[str, Any]] = [{"params": others, "weight_decay": 0.0}, {"params": hidden}]
         super().__init__(groups, lr, betas=(0.9, 0.99), weight_decay=weight_decay)
@@ -35,15 +35,21 @@ class Muon(torch.optim.AdamW):
             momentum.lerp_(weight.grad, 1 - MOMENTUM)
             update = orthogonalized(weight.grad.lerp(momentum, MOMENTUM).flatten(1))
             weight.mul_(1 - group["lr"] * group["weight_decay"])
-            rate = group["lr"] * getattr(weight, "muon_rate", 1.0)
+            rate = group["lr"] * get_rate(weight)
             weight.sub_(update.reshape(weight.shape), alpha=rate * UPDATE_RMS * max(update.shape) ** 0.5)
             weight.grad = None  # AdamW passes over it
+        before = self.last_weight.clone()
         super().step(closure)
+        self.last_weight.lerp_(before, 1 - get_rate(self.last_weight))  # AdamW has one rate for a whole group
 
 
 def set_rate(weight: Tensor, factor: float) -> None:
-    """Multiply the learning rate that `Muon` gives the weight of one hidden layer."""
+    """Multiply the learning rate that `Muon` gives the weight of one layer."""
     weight.muon_rate = factor  # type: ignore[attr-defined]
+
+
+def get_rate(weight: Tensor) -> float:
+    return getattr(weight, "muon_rate", 1.0)
 
 
 def orthogonalized(matrix: Tensor) -> Tensor:

@@ -1,5 +1,6 @@
 """Define a stage: it holds modules and computes their losses; the loop does the rest."""
 
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Protocol
 
@@ -57,19 +58,22 @@ class Stage(Protocol):
         """Return low, result and high of some held-out images, each (3, H, W) in [-1, 1]."""
 
 
-def build_stage(recipe: Recipe, device: torch.device) -> Stage:
+def build_stage(recipe: Recipe, device: torch.device, stored: Mapping[str, Tensor] | None = None) -> Stage:
     """Build the modules of a recipe on `device`, with all that its losses need.
 
+    stored: the generator's weights in a checkpoint that will be restored. Its start may have been replaced since.
     Raises CheckpointError for unusable weights, RecipeError for unusable images or runs, before any work is done.
     """
     if recipe.model in ("compact", "cascade", "finetune"):
-        lpips = accelerated(load_perceptual(recipe.loss), device) if recipe.loss.lpips else None
+        int16 = recipe.model == "cascade"  # the others spend little of their time in LPIPS
+        lpips = accelerated(load_perceptual(recipe.loss), device, int16) if recipe.loss.lpips else None
         if recipe.model == "finetune":
-            return TuningStage(recipe, device, lpips)
+            return TuningStage(recipe, device, lpips, stored)
         if recipe.model == "compact":
             return CompactStage(recipe, device, lpips)
         teacher = load_prior(Path(recipe.start.prior)) if recipe.vsd.weight else None
-        return CascadeStage(recipe, build_lite(recipe, block_latent(recipe), None).generator, device, lpips, teacher)
+        restorer = build_lite(recipe, block_latent(recipe), None, is_resumed=bool(stored))
+        return CascadeStage(recipe, restorer.generator, device, lpips, teacher)
     if recipe.model == "sd21":
         return GeneratorStage(recipe, _sd21_parts(recipe, device))
     if recipe.model == "miniature":
@@ -77,7 +81,7 @@ def build_stage(recipe: Recipe, device: torch.device) -> Stage:
     if recipe.stage == "prior":
         prior = Prior(build_unet(recipe.lite), block_latent(recipe))
         return PriorStage(prior.to(device, memory_format=torch.channels_last), recipe.loop.learning_rate)  # type: ignore[call-overload]
-    return GeneratorStage(recipe, _lite_parts(recipe, device))
+    return GeneratorStage(recipe, _lite_parts(recipe, device, is_resumed=bool(stored)))
 
 
 def _sd21_parts(recipe: Recipe, device: torch.device) -> Parts:
@@ -98,14 +102,14 @@ def _sd21_parts(recipe: Recipe, device: torch.device) -> Parts:
     return _with_judges(parts, recipe, device)
 
 
-def _lite_parts(recipe: Recipe, device: torch.device) -> Parts:
+def _lite_parts(recipe: Recipe, device: torch.device, is_resumed: bool) -> Parts:
     prior = load_prior(Path(recipe.start.prior)) if recipe.start.prior else None
     latent = prior.latent if prior else block_latent(recipe)
     if latent.weight.shape[0] != recipe.lite.latent_channels:
         has, expected = latent.weight.shape[0], recipe.lite.latent_channels
         raise RecipeError(f"start.prior has {has} latent channels, lite.latent_channels is {expected}")
     parts = Parts(
-        restorer=build_lite(recipe, latent, prior).to(device),
+        restorer=build_lite(recipe, latent, prior, is_resumed).to(device),
         captions=empty_captions(recipe.lite.prompt_width, device),
         alpha_bars=alpha_bars().to(device),
         latent=latent.to(device) if recipe.loss.latent else None,

@@ -20,7 +20,7 @@ from image_core.models.load_generator import load_generator
 from image_core.models.official_layout import read_official
 from image_core.unets.conv import ConvUNet
 from train.networks.adapters import UNET_PREFIX, VAE_PREFIX, adapters_below, set_adapters
-from train.networks.lite import BlockLatent, build_generator, build_unet, start_from_blocks
+from train.networks.lite import BlockLatent, build_generator, build_unet, start_from_blocks, start_from_input
 from train.networks.prior import Prior
 from train.networks.restorer import Restorer
 from train.settings.model import LiteShape, Sd21Config
@@ -68,22 +68,26 @@ def build_sd21(config: Sd21Config, start: str = "", rank: int = RANK) -> Restore
     return restorer
 
 
-def build_lite(recipe: Recipe, latent: BlockLatent, prior: Prior | None) -> Restorer:
+def build_lite(recipe: Recipe, latent: BlockLatent, prior: Prior | None, is_resumed: bool = False) -> Restorer:
     """Build the embedded model: all of it learns, in the stage "autoencoder" all but the UNet.
 
     It starts as what passes the block latent through; with the UNet of the prior, its last layer at zero; or as
     `recipe.start.generator`, a bundle or an earlier run. Raises RecipeError when that has another shape.
     With `lora.freeze_base` the prior keeps its last layer, and adapters learn.
+    is_resumed: a checkpoint will replace all weights, so the start is not read.
     """
     generator = build_generator(recipe.lite, recipe.model == "cascade")
-    start_from_blocks(generator, latent)
+    if recipe.model == "cascade":
+        start_from_input(generator)
+    else:
+        start_from_blocks(generator, latent)
     if prior is not None:
         generator.unet = copy.deepcopy(prior.unet).requires_grad_(True)
         if not recipe.lora.freeze_base:
             nn.init.zeros_(generator.unet.conv_out.weight)
             nn.init.zeros_(generator.unet.conv_out.bias)
     restorer = Restorer(generator, use_unet=recipe.stage != "autoencoder")
-    if start := recipe.start.generator:
+    if (start := recipe.start.generator) and not is_resumed:
         _start_from_run(restorer, Path(start)) if is_run(start) else _start_from_bundle(restorer, start)
     generator.unet.requires_grad_(restorer.use_unet)
     if recipe.lora.freeze_base:

@@ -25,7 +25,7 @@ def write_tuned(
     """Write `out` from the weights of a `TunedModel`, whole or not at all. Raises OutputError."""
     parent = find_tunable(recipe.start.generator)
     check_scale(parent, scale)
-    model = load_start(recipe, torch.device("cpu"))
+    model = load_start(recipe, torch.device("cpu"), weights)
     load_partial(model, weights, "checkpoint")
     config = dataclasses.replace(
         parent.config,

@@ -17,7 +17,7 @@ RELEASED = {
 SHIPPED: dict[str, set[str]] = {
     "lite": {
         *("cc54c2b1f0e3204b", "9b8a051ed671706a", "b0def1c5aba1222d", "453ea4038fbf5ea1", "515f9b635f9c01ca"),
-        *("986da3e88fa99287", "b6c97040869ce229", "792774018574f36c", "b63bd75331996ba2"),
+        *("986da3e88fa99287", "b6c97040869ce229", "792774018574f36c", "b63bd75331996ba2", "7f6f3a7b4ae64be1"),
         *("47e7f51d1a627397", "9d78f440e6f3d704"),  # as lite-cascade
     },
     "lite-faithful": {
@@ -26,6 +26,7 @@ SHIPPED: dict[str, set[str]] = {
         "50b4d2dd0383b72d",
         "6a9089ae74d8e90e",
         "46c4a33b85f39298",
+        "bb246d912001b9ed",
     },
     "lite-x2": {"491179fdc1102713", "dd46d9a75a6aab3e", "314fdb0131c275bc", "62a4877106b7e3f7", "1545f64af4af5c86"},
     "lite-x2-faithful": {"7018a68b27d71687", "cff7f86927b56830"},

@@ -36,7 +36,7 @@ class Library(Binding):
 
         def rows(_: int, first: int, last: int) -> None:
             scratch = allocate_aligned(self.scratch(inputs, outputs))
-            self.functions.convolve(
+            getattr(self.functions, self.convolution)(
                 address(image), height, width, inputs, outputs, address(weights), address(bias), False, None,
                 address(output), pointer(scratch), first, last,
             )  # fmt: skip

@@ -28,7 +28,7 @@ from train.muon import Muon
 from train.settings.read import load_recipe
 from train.stage import build_stage
 from train.stages import feature_adversary
-from train.stages.cascade import OUTPUT_RATE
+from train.stages.cascade import LATENT_RATE, OUTPUT_RATE
 
 pytestmark = pytest.mark.integration
 
@@ -223,15 +223,42 @@ def test_the_discriminator_waits_for_its_step_and_learns_to_tell_the_output_from
     assert all(parameter.grad is None for parameter in stage.network.parameters())
 
 
-def test_the_output_layer_of_a_cascade_learns_more_slowly(small):
+@pytest.mark.parametrize(
+    ("layer", "rate"),
+    [("autoencoder.to_patch", OUTPUT_RATE), ("autoencoder.from_latent", LATENT_RATE), ("unet.conv_in", LATENT_RATE)],
+)
+def test_the_output_and_the_latent_path_learn_more_slowly_than_the_decoder(small, layer, rate):
     network = build_stage(load_recipe(RECIPE, small), CPU).network
-    output, hidden = (
-        network.generator.autoencoder.get_parameter(f"{n}.weight") for n in ("to_patch", "decoder.0.conv2")
-    )
-    for weight in (output, hidden):  # both start at zero
+    slow = network.generator.get_parameter(f"{layer}.weight")
+    hidden = network.generator.get_parameter("autoencoder.decoder.0.conv2.weight")
+    for weight in (slow, hidden):
+        weight.detach().zero_()
         weight.grad = torch.randn_like(weight)
     Muon(network.parameters(), 0.01, 0.0).step()
-    assert (output.std() / hidden.std()).item() == pytest.approx(OUTPUT_RATE, rel=0.3)
+    assert (slow.std() / hidden.std()).item() == pytest.approx(rate, rel=0.3)
+
+
+def test_the_last_weight_takes_its_rate_although_adamw_moves_it(small):
+    network = build_stage(load_recipe(RECIPE, small), CPU).network
+    last = network.generator.get_parameter("unet.conv_out.weight")
+    last.detach().zero_()
+    last.grad = torch.ones_like(last)
+    Muon(network.parameters(), 0.01, 0.0).step()
+    assert torch.allclose(last, torch.tensor(-0.01 * LATENT_RATE))
+
+
+def test_an_untrained_cascade_returns_its_input_and_every_layer_learns_from_the_second_step(small):
+    recipe = load_recipe(RECIPE, small)
+    stage = build_stage(recipe, CPU)
+    low, high, _ = DoubledSamples(recipe.data, 0, 1)[0]
+    assert torch.equal(stage.restored(low), low[-1:, :3].clamp(-1, 1))
+    optimizer = Muon(stage.network.parameters(), 1e-3, 0.0)
+    batch = Batch(low, high, [""], len(low), ItemRandom(0, range(1), CPU), 0)
+    sum(stage.losses("generator", batch).values()).backward()
+    optimizer.step()
+    optimizer.zero_grad()
+    sum(stage.losses("generator", batch).values()).backward()
+    assert all(parameter.grad.any() for parameter in stage.network.parameters())
 
 
 def test_start_flow_and_ground_truth_stay_aligned(small, tmp_path, monkeypatch):

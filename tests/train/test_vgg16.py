@@ -60,3 +60,17 @@ def test_the_loss_with_the_real_weights_ranks_blur_and_descends(monkeypatch):
     assert torch.allclose(distances, expected, atol=1e-4)
     [gradient] = torch.autograd.grad(distances.sum(), blurred)
     assert (loss(blurred - 0.01 * gradient.sign(), truths) < distances)[1:].all()
+
+
+@pytest.mark.integration
+@pytest.mark.skipif(REAL_WEIGHTS is None, reason="needs `osediff-video models pull vgg16`")
+def test_int16_keeps_the_distance_and_the_direction_of_its_gradient():
+    truth = F.interpolate(to_tensor([draw_photograph()]), (64, 64), mode="area")
+    truth += 0.1 * torch.randn(truth.shape, generator=torch.Generator().manual_seed(0))
+    blurred = F.avg_pool2d(truth, 3, 1, 1).requires_grad_()
+    settings = LossConfig(lpips=1, lpips_backbone=str(REAL_WEIGHTS))
+    losses = (accelerated(load_perceptual(settings), torch.device("cpu"), int16) for int16 in (False, True))
+    exact, rounded = (loss(blurred, truth) for loss in losses)
+    assert rounded.item() == pytest.approx(exact.item(), rel=0.01)
+    gradients = (torch.autograd.grad(distance, blurred)[0].flatten() for distance in (exact, rounded))
+    assert torch.cosine_similarity(*gradients, 0) > 0.95

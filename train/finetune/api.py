@@ -15,7 +15,6 @@ from image_core.callbacks import passing_errors
 from image_core.device.choice import choose_device_name
 from image_core.errors import RecipeError
 from image_core.kinds import STABLE_DIFFUSION
-from image_core.models.identity import weights_digest
 from image_core.storage.permissions import staging_folder
 from osediff_video.job.awake import staying_awake
 from train.data.files import RUN_SUFFIX
@@ -155,7 +154,7 @@ class FineTuning:
         survey = survey_material(high, low, self.activity)
         name, start = find_start(model, survey.scale)
         self.report(f"fine-tuning {start.config.name} on {survey.describe()}")
-        prepare_folder(self.folder, weights_digest(start))
+        prepare_folder(self.folder, start)
         template = "sd21-one-gpu" if start.config.kind == STABLE_DIFFUSION else "finetune"
         if find_checkpoint(self.folder):
             tables = self.continue_run(template, survey)

@@ -5,8 +5,10 @@ import math
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from image_core.bundle import read_bundle
+from image_core.bundle import Bundle, read_bundle
+from image_core.compat.jobs import replaced_digests
 from image_core.errors import OseDiffError, OutputError
+from image_core.models.identity import weights_digest
 from image_core.storage.files import write_whole
 from train.data.files import list_visible
 from train.export import check_new_export
@@ -24,10 +26,12 @@ class Plan(NamedTuple):
     steps: int
 
 
-def prepare_folder(folder: Path, start_digest: str) -> None:
-    """Create the run folder, which belongs to one starting model. Raises OutputError for a foreign one."""
+def prepare_folder(folder: Path, start: Bundle) -> None:
+    """Create the run folder, which belongs to one model or its predecessor. Raises OutputError for a foreign one."""
     mark = folder / "start.txt"
-    if mark.is_file() and mark.read_text("utf-8") == start_digest and find_checkpoint(folder):
+    start_digest = weights_digest(start)
+    accepted = {start_digest, *replaced_digests(f"{start.config.name} {start_digest}")}
+    if mark.is_file() and mark.read_text("utf-8") in accepted and find_checkpoint(folder):
         return
     if find_checkpoint(folder) or (not mark.is_file() and any(folder.glob("[!.]*"))):
         raise OutputError(f"{folder}: holds other work; remove it, or choose another --output")

@@ -44,13 +44,16 @@ class FastPerceptual(Perceptual):
         return (squares - 2 * products).mean((1, 2))
 
 
-def accelerated(distance: Perceptual, device: torch.device) -> Perceptual:
-    """Return a distance on a device. Its slow layers are replaced in place."""
+def accelerated(distance: Perceptual, device: torch.device, int16: bool = False) -> Perceptual:
+    """Return a distance on a device. Its slow layers are replaced in place.
+
+    int16: faster on most CPUs, and changes a distance by a few thousandths of its value.
+    """
     distance = FastPerceptual(distance)
     first = distance.net.slice1
     if isinstance(first[1], BlurPool):
         distance.net.slice1 = nn.Sequential(StridedStem(first[0], first[1]), first[2])
     distance.to(device, memory_format=torch.channels_last)  # type: ignore[call-overload]
     if device.type == "cpu":
-        on_kernel(distance)
+        on_kernel(distance, int16)
     return distance

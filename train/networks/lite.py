@@ -16,8 +16,8 @@ from train.settings.model import LiteShape
 DETAIL_GAIN = 60
 """With a gain of 7 the activations stay where SiLU is linear, and a cascade learns little more than to copy."""
 
-UNET_GAIN = 16
-"""The same for the UNet: its first layer starts this much larger, and its last one learns this much more slowly."""
+UNET_GAIN = 3
+"""The same for the UNet's first layer."""
 
 
 def build_generator(config: LiteShape, cascade: bool = False) -> Generator:
@@ -34,21 +34,33 @@ def build_generator(config: LiteShape, cascade: bool = False) -> Generator:
     )
     has_attention = config.attention and not cascade
     unet = build_unet(config) if has_attention else ConvUNet(ConvUNetConfig(config.latent_channels, config.widths))
-    if cascade:
-        start_from_input(autoencoder)
-        unet.conv_in.weight.data *= UNET_GAIN
     return Generator(autoencoder, unet, alpha_bar(config.timestep), config.timestep)
 
 
 @torch.no_grad()
-def start_from_input(autoencoder: LiteAutoencoder) -> None:
-    """Let an untrained decoder return its input, and the first layers respond to detail as much as to brightness."""
-    # random weights of from_latent would start it with a pattern on the latent's grid
-    for parameter in (*autoencoder.to_patch.parameters(), *autoencoder.from_latent.parameters()):
+def start_from_input(generator: Generator) -> None:
+    """Let an untrained cascade return its input, with only its last layer at zero.
+
+    Behind a second layer of zeros, the encoder and the UNet would start so late that the decoder learns to ignore them.
+    """
+    autoencoder = generator.autoencoder
+    assert isinstance(autoencoder, LiteAutoencoder)
+    for name, weight in generator.named_parameters():
+        if name.endswith(("conv2.weight", "conv_out.weight")):
+            nn.init.kaiming_uniform_(weight, a=5**0.5)
+            weight /= 2
+    for parameter in (*autoencoder.to_patch.parameters(), *autoencoder.projection.parameters()):
         parameter.zero_()
     for weight in (autoencoder.from_image.weight, autoencoder.get_parameter("encoder.0.weight")):
         by_pixel = weight.unflatten(1, (3, -1))
         by_pixel += DETAIL_GAIN * (by_pixel - by_pixel.mean(2, keepdim=True))
+    generator.get_parameter("unet.conv_in.weight").mul_(UNET_GAIN)
+    for parameter in autoencoder.encoder[-1].parameters():
+        parameter *= 2
+    for parameter in autoencoder.from_latent.parameters():
+        # the same at each place within a latent position, or it would start with a pattern on that grid
+        by_place = parameter.unflatten(0, (-1, autoencoder.growth**2))
+        by_place[:] = 2 * by_place[:, :1]
 
 
 def build_unet(config: LiteShape) -> UNet2DConditionModel:

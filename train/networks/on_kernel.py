@@ -10,6 +10,7 @@ from torch.nn import functional as F
 
 from image_core.compact.step import warp
 from image_core.kernel.binding import ALL_TO_PRODUCTS
+from image_core.kernel.choice import has_int16
 from image_core.kernel.layers import fits, pixel_by_pixel
 from image_core.kernel.library import Library, new_image
 from image_core.kernel.usable import kernel
@@ -17,11 +18,16 @@ from image_core.kernel.usable import kernel
 TO_PRODUCTS = torch.from_numpy(ALL_TO_PRODUCTS).float()
 
 
-def on_kernel(network: nn.Module) -> Callable[[Tensor, Tensor], Tensor]:
-    """Let the kernel compute the 3x3 convolutions of a network, if there is one. Returns the function to warp with."""
+def on_kernel(network: nn.Module, int16: bool = False) -> Callable[[Tensor, Tensor], Tensor]:
+    """Let the kernel compute the 3x3 convolutions of a network, if there is one. Returns the function to warp with.
+
+    int16: where that is faster. Only for frozen networks, since weights take long to round.
+    """
     library = kernel()
     if library is None:
         return warp
+    if int16 and has_int16():
+        library = library.with_int16()
     for layer in network.modules():
         if isinstance(layer, nn.Conv2d) and layer.kernel_size == (3, 3) and fits(layer):
             layer.forward = KernelForward(layer, library)  # type: ignore[method-assign,assignment]
@@ -45,6 +51,8 @@ class KernelForward:
         return Convolve.apply(self, pixel_by_pixel(image.float()), weight, self.layer.bias)
 
     def transformed(self, weight: Tensor) -> Tensor:
+        if self.library.int16:
+            return torch.from_numpy(self.library.pack_weights(weight.numpy()))
         return TO_PRODUCTS @ torch.from_numpy(self.library.packed(weight.numpy())).flatten(1)
 
     def convolve(self, image: Tensor, weights: Tensor, bias: Tensor) -> Tensor:

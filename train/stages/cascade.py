@@ -20,7 +20,6 @@ from train.losses.smooth import with_true_smooth_areas
 from train.losses.warp import warp_tensor
 from train.muon import set_rate
 from train.networks.bfloat16 import compute_blocks_in_bfloat16, compute_in_bfloat16, disable_autocast
-from train.networks.lite import UNET_GAIN
 from train.networks.on_kernel import on_kernel
 from train.networks.prior import Prior
 from train.settings.recipe import Recipe
@@ -37,8 +36,8 @@ DEFAULT_BLEND = 0.7
 OUTPUT_RATE = 0.25
 """Of the learning rate, for the decoder's last layer: it reads large activations and writes small corrections."""
 
-UNET_RATE = 0.4
-"""Of the learning rate, for the UNet. At the full rate its coarse level learns to switch itself off."""
+LATENT_RATE = 0.2
+"""Of the learning rate, from the encoder to the decoder's first layer. At more, they learn to switch themselves off."""
 
 LOW_BAND_PX = 4
 """Side of the blocks of `loss.low_band`: a strong LPIPS changes tones and colours, which the input has right."""
@@ -214,13 +213,11 @@ class CascadeStage:
 
 
 def set_generator_rates(generator: Generator, share: float = 1.0) -> None:
-    """Set the learning rates of the hidden layers, as shares of the recipe's."""
-    for weight in generator.autoencoder.parameters():  # type: ignore[attr-defined]
-        set_rate(weight, share)
-    set_rate(generator.get_parameter("autoencoder.to_patch.weight"), share * OUTPUT_RATE)
-    gains = {"conv_in.weight": UNET_GAIN, "conv_out.weight": 1 / UNET_GAIN}
-    for name, weight in generator.unet.named_parameters():
-        set_rate(weight, share * UNET_RATE * gains.get(name, 1))
+    """Set the learning rates of the weights, as shares of the recipe's."""
+    rates = {"from_image": 1.0, "decoder": 1.0, "to_patch": OUTPUT_RATE}
+    for name, weight in generator.named_parameters():
+        layer = name.split(".")[1]
+        set_rate(weight, share * rates.get(layer, LATENT_RATE))
 
 
 def measure_planes(error: Tensor) -> dict[str, Tensor]:

@@ -1,5 +1,7 @@
 """Fine-tune a bundled model as a whole, on the RGB picture that inference makes of a source."""
 
+from collections.abc import Mapping
+
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
@@ -17,6 +19,7 @@ from image_core.models.catalogue import find_model
 from image_core.models.load_generator import load_generator
 from image_core.step import Conditioning
 from train.batch import Batch
+from train.compat.generators import fit_generator
 from train.losses.pixel import log_power
 from train.losses.smooth import with_true_smooth_areas
 from train.networks.on_kernel import on_kernel
@@ -92,8 +95,10 @@ class TunedModel(nn.Module):
 class TuningStage:
     """Minimize the logarithm of each sample's squared error, so that every sample counts by its decibels."""
 
-    def __init__(self, recipe: Recipe, device: torch.device, lpips: nn.Module | None) -> None:
-        model = load_start(recipe, device)
+    def __init__(
+        self, recipe: Recipe, device: torch.device, lpips: nn.Module | None, stored: Mapping[str, Tensor] | None = None
+    ) -> None:
+        model = load_start(recipe, device, stored)
         if model.generator is not None:
             set_generator_rates(model.generator, GENERATOR_RATE)
             if device.type == "cpu":
@@ -175,15 +180,21 @@ def check_scale(bundle: Bundle, scale: int) -> None:
         raise RecipeError(f"{bundle.config.name} is a model for x{CASCADE_SCALE}; for x{scale} fine-tune lite-x2")
 
 
-def load_start(recipe: Recipe, device: torch.device) -> TunedModel:
-    """Load `start.generator`: its restoration network at `start.controls`, or without them its other network."""
+def load_start(recipe: Recipe, device: torch.device, stored: Mapping[str, Tensor] | None = None) -> TunedModel:
+    """Load `start.generator`: its restoration network at `start.controls`, or without them its other network.
+
+    stored: the weights of a run, which the caller will load. A cascade's generator gets their shape.
+    """
     bundle = find_tunable(recipe.start.generator)
     weights = read_weights(bundle)
     if recipe.start.controls:
         if bundle.restoration is None:
             raise RecipeError(f"start.controls: {bundle.config.name} has no restoration network; remove them")
         weights = read_weights(bundle.restoration, RESTORATION).folded(Controls(**recipe.start.controls))
-    generator = load_generator(bundle).requires_grad_(True) if bundle.config.kind == CASCADE else None
+    generator = None
+    if bundle.config.kind == CASCADE:
+        generator = load_generator(bundle).requires_grad_(True)
+        generator = fit_generator(generator, stored) if stored else generator
     model = TunedModel(weights, generator, device)
     if bundle.config.pinned:
         model.chroma_logit.data.fill_(torch.tensor(bundle.config.source_chroma).logit(0.01) / CHROMA_GAIN)
