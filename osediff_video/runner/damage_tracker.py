@@ -6,7 +6,7 @@ Blur alone also falls without that wait, in the group before a sharper one: too 
 """
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 
 import numpy as np
@@ -49,6 +49,7 @@ class Group:
         return self.judge(self.frames)
 
 
+@dataclass(eq=False)
 class DamageTracker:
     """Mark frames with their damage.
 
@@ -56,24 +57,14 @@ class DamageTracker:
     carried: returns the damage of the frame before a segment's first, by that frame's number, where it is stored.
     """
 
-    def __init__(
-        self,
-        plan: VideoPlan,
-        estimator: DamageEstimator,
-        options: UpscaleOptions,
-        carried: Callable[[int], Controls | None],
-        report: Callable[[str], None],
-        calibration: Calibration,
-        repair: PairRepair,
-    ) -> None:
-        self.plan = plan
-        self.estimator = estimator
-        self.options = options
-        self.carried = carried
-        self.report = report
-        self.calibration = calibration
-        self.repair = repair
-        self.reported = list[Controls]()
+    plan: VideoPlan
+    estimator: DamageEstimator
+    options: UpscaleOptions
+    carried: Callable[[int], Controls | None]
+    report: Callable[[str], None]
+    calibration: Calibration
+    repair: PairRepair
+    reported: list[Controls] = field(default_factory=list, init=False)
 
     @cached_property
     def overall(self) -> OverallDamage:
