@@ -58,11 +58,12 @@ def compute_losses(stage, recipe, step=1):
 
 
 def test_perceptual_losses_begin_at_their_step(small):
-    recipe = load_recipe(RECIPE, (*small, "loss.shift=1", "loss.mesh=1", "loss.gradient=1"))
+    recipe = load_recipe(RECIPE, (*small, "loss.shift=1", "loss.mesh=1", "loss.gradient=1", "loss.steepness=1"))
     stage = build_stage(recipe, CPU)
     early = compute_losses(stage, recipe, step=0)
     assert early["gradient_error"] > 0
-    assert compute_losses(stage, recipe).keys() - early.keys() >= {"lpips", "adversarial", "stipple", "shift", "mesh"}
+    late = compute_losses(stage, recipe).keys() - early.keys()
+    assert late >= {"lpips", "adversarial", "stipple", "shift", "mesh", "steepness"}
 
 
 @pytest.mark.parametrize("period", [4, 8])

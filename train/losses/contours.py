@@ -67,8 +67,14 @@ def slopes(grey: Tensor) -> tuple[Tensor, Tensor]:
 
 def blurred(grey: Tensor, sigma_px: float) -> Tensor:
     """Return a Gaussian blur of (B, 1, H, W), the border repeated."""
+    # as products of matrices, since torch convolves a single channel slowly
+    down, across = (build_blur_matrix(side, sigma_px).to(grey) for side in grey.shape[2:])
+    return down @ grey @ across.T
+
+
+def build_blur_matrix(side: int, sigma_px: float) -> Tensor:
     reach = round(3 * sigma_px)
-    kernel = torch.exp(-torch.arange(-reach, reach + 1, device=grey.device).float().square() / (2 * sigma_px**2))
-    kernel = kernel / kernel.sum()
-    framed = F.pad(grey, (reach,) * 4, mode="replicate")
-    return F.conv2d(F.conv2d(framed, kernel[None, None, None]), kernel[None, None, :, None])
+    offsets = torch.arange(-reach, reach + 1)
+    kernel = torch.exp(-offsets.square() / (2 * sigma_px**2))
+    columns = (torch.arange(side)[:, None] + offsets).clamp(0, side - 1)
+    return torch.zeros(side, side).scatter_add(1, columns, (kernel / kernel.sum()).expand(side, -1))

@@ -45,6 +45,7 @@ class LossConfig:
     solid: a cascade's error on small images of one colour, which shows what zero padding does to their borders.
     shift: how much a cascade's result changes when its input moves by up to 7 pixels.
     mesh: how much of what a cascade adds to its input repeats every 2, 4 or 8 pixels.
+    steepness: how much a cascade's contours differ from the target's in sharpness, wherever exactly they lie.
     long_contours: as contours for a cascade, but over a longer stretch and on fainter edges too.
     reconstruction: the stage "autoencoder" encodes the ground truth instead of the degraded image, so that the decoder
     learns to take its detail from the latent.
@@ -85,6 +86,7 @@ class LossConfig:
     distillation: float = 0.0
     shift: float = 0.0
     mesh: float = 0.0
+    steepness: float = 0.0
 
     def __post_init__(self) -> None:
         if self.honest and not self.spared:

@@ -60,7 +60,7 @@ def load_recipe(path: Path, overrides: tuple[str, ...] = ()) -> Recipe:
 def read_tables(path: Path) -> dict[str, Any]:
     if not path.is_file():
         logging.getLogger(__name__).error(  # the command hides the warnings of libraries
-            "note: the recipe %s is retired; lite-restoration trains a new x4 model", path.stem
+            "note: the recipe %s is retired; lite-detail trains a new x4 model", path.stem
         )
         return read_tables(path.with_stem(RENAMED[path.stem])) if path.stem in RENAMED else retired_recipe(path.stem)
     try:

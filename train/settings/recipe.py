@@ -43,7 +43,7 @@ COMPACT_KEYS = SHOT_KEYS | {"loss": (*SHOT_KEYS["loss"], "pixel", *COMPACT_LOSSE
 """The keys that the compact model reads, of the tables that it does not read whole."""
 
 MAX_CASCADE_CROP_PX, MAX_CASCADE_FRAMES = 208, 8
-CASCADE_LOSSES = ("perceptual_from_step", "min_contrast", "solid", "long_contours", "shift", "mesh")
+CASCADE_LOSSES = ("perceptual_from_step", "min_contrast", "solid", "long_contours", "shift", "mesh", "steepness")
 CASCADE_KEYS = SHOT_KEYS | {
     "lite": tuple(key.name for key in fields(LiteShape) if key.name not in ("prompt_width", "attention")),
     "compact": (),

@@ -17,6 +17,7 @@ from train.item_random import ItemRandom
 from train.losses.mesh import measure_mesh
 from train.losses.pixel import CHROMA_WEIGHT, gain_db, log_magnitude, log_power
 from train.losses.smooth import with_true_smooth_areas
+from train.losses.steepness import measure_steepness_error
 from train.losses.warp import warp_tensor
 from train.muon import set_rate
 from train.networks.bfloat16 import compute_blocks_in_bfloat16, compute_in_bfloat16, disable_autocast
@@ -149,9 +150,11 @@ class CascadeStage:
         result = Result(compared, torch.stack(list(losses.values())).sum(), image)
         for turn, judge in self.judges.items():
             losses |= judge.generator_losses(self.modules.get(turn), last, result)
+        if weights.steepness:
+            losses["steepness"] = weights.steepness * measure_steepness_error(image, truth, last.low[:, :3], strength)
         if self.lpips is not None:
             parts = crop_parts(last, "lpips", weights.lpips_px or image.shape[-1] - LATENT_PX, truth, compared)
-            used = nonzero(last.judged[:, None])
+            used = nonzero(strength)
             distances = self.lpips(*(part[used] for part in parts)) if len(used) else image.new_zeros(0)
             losses["lpips"] = weights.lpips * distances.sum() / len(image)
         return losses | guard_losses(weights, image, truth)

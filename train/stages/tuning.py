@@ -19,9 +19,9 @@ from image_core.models.catalogue import find_model
 from image_core.models.load_generator import load_generator
 from image_core.step import Conditioning
 from train.batch import Batch
-from train.compat.generators import fit_generator
 from train.losses.pixel import log_power
 from train.losses.smooth import with_true_smooth_areas
+from train.networks.former_shape import fit_generator
 from train.networks.on_kernel import on_kernel
 from train.settings.recipe import Recipe
 from train.stages.cascade import set_generator_rates
