@@ -60,7 +60,7 @@ class KernelEngine(Engine):
         """Return the kernel for a compact network; None where torch has to compute it."""
         if not (is_covered(weights.shape) and self.binding):
             return None
-        binding = self.binding.with_int16() if self.spec.int16 else self.binding
+        binding = self.binding.with_int16(self.spec.int16)
         self.version = binding.version
         return binding
 
@@ -71,8 +71,9 @@ class KernelEngine(Engine):
         bundle = self.spec.bundle
         weights = read_lite_weights(bundle) if runs_without_torch(self.spec.options) else None
         if weights and self.binding:
-            self.version = self.binding.version
-            return KernelGenerator(self.prepare_array_generator(*weights), self.binding)
+            binding = self.binding.with_int16(self.spec.int16)
+            self.version = binding.version
+            return KernelGenerator(self.prepare_array_generator(*weights), binding)
         return self.load_torch_generator()
 
     def prepare_array_generator(

@@ -69,10 +69,10 @@ class Binding:
         """Return what decides how it rounds."""
         return f"{VERSION}{' plain' * (self.kind == 'plain')}{' int16' * self.int16}"
 
-    def with_int16(self) -> Self:
-        """Return a binding that convolves in 16-bit integers."""
+    def with_int16(self, int16: bool = True) -> Self:
+        """Return a binding that convolves in 16-bit integers, or else in float32."""
         other = copy.copy(self)
-        other.int16 = True
+        other.int16 = int16
         return other
 
     def with_threads(self, threads: Callable[[], int]) -> Self:

@@ -27,7 +27,8 @@ class Layers:
     def conv_rows(self, name: str, side_out: int) -> list[ArrayConv]:
         """Return a convolution for each row of the blocks."""
         weights, biases = (np.split(one, side_out) for one in self.reorder(name, 1, side_out, 1))
-        return [ArrayConv(self.binding, *pair) for pair in zip(weights, biases, strict=True)]
+        binding = self.binding.with_int16(False)  # `write_spaced` has none
+        return [ArrayConv(binding, *pair) for pair in zip(weights, biases, strict=True)]
 
     def reorder(self, name: str, side_in: int, side_out: int, factor: float) -> tuple[Floats, Floats]:
         """Return weight and bias for blocks of these sides, ordered as by `unshuffle_pixels`, not as in torch."""

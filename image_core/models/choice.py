@@ -145,7 +145,7 @@ def choose_without_vulkan(
     preferred = preferred_engine(engine, device_name, covered, fast, allow_gpu=False)
     if not kind.is_diffusion and engine == "auto":
         preferred = "auto"  # `bench --tune` measured lite
-    # not for a generator, whose one step would multiply its errors
+    # of the generators only a cascade's: its step hardly multiplies errors, and it adds a small correction
     int16 = precision == "auto" and not kind.is_large and (not kind.is_diffusion or bundle.restoration is not None)
     if precision == "auto" and preferred == "kernel":
         precision = "fp32"
