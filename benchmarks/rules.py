@@ -58,15 +58,15 @@ RULES = {
         lambda _source, doubled, _deblur: doubled,
         "tests/guards/test_content.py::test_a_noisy_checkerboard_does_not_turn_into_diagonal_hatching",
     ),
-    "contours": Rule(
-        ["image_core.upscalers.contours.weigh_contours"],
-        np.ones_like,
-        "tests/image_core/test_contours.py::test_an_edge_gets_all_and_irregular_texture_little",
+    "sharp-video": Rule(
+        ["image_core.upscalers.cascade.SHARP_SHARE"],
+        1.0,
+        "tests/image_core/test_cascade_share.py::test_a_video_gets_more_of_the_generator_the_softer_it_is",
     ),
     "texture": Rule(
-        ["image_core.upscalers.contours.find_texture", "image_core.upscalers.chained.find_texture"],
+        ["image_core.upscalers.faint_texture.find_texture", "image_core.upscalers.chained.find_texture"],
         lambda _own, _small, luma, _denoise: np.zeros_like(luma),
-        "tests/image_core/test_contours.py::test_faint_texture_comes_back_unless_the_source_is_noisy",
+        "tests/image_core/test_faint_texture.py::test_faint_texture_comes_back_unless_the_source_is_noisy",
     ),
     "text-and-faces": Rule(
         ["image_core.upscalers.one_step.find_fragile_detail"],

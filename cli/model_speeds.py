@@ -1,8 +1,8 @@
 """State the speed of models in one unit, for `models list` and the web UI."""
 
 FRAME_S = {
-    "lite-x2-small": 0.07, "lite-x2-fast": 0.07, "lite-x2": 0.10, "lite-x2-faithful": 0.10, "lite": 0.38,
-    "lite-faithful": 0.38, "best": 0.45, "realesr-general": 0.84,
+    "lite-x2-small": 0.029, "lite-x2-fast": 0.029, "lite-x2": 0.044, "lite-x2-faithful": 0.044, "lite": 0.134,
+    "lite-faithful": 0.134, "best": 0.112, "realesr-general": 0.182,
 }  # fmt: skip
 """Of whole jobs, as in the manual's table of times. A variant has the time of the model whose networks it shares."""
 

@@ -92,8 +92,8 @@ def medians(row: Row) -> str:
     return f"{row['luma']['median']:+.1f} dB, {row['lpips']['median']:+.0f} %"
 
 
-def choice_name(model: str, scale: int) -> str:
-    return f"{CHOICES.get(model, METHODS.get(model, model))}, x{scale}"
+def choice_name(model: str, scale: float) -> str:
+    return f"{CHOICES.get(model, METHODS.get(model, model))}, x{scale:g}"
 
 
 def choice_scores() -> dict[tuple[str, str], str]:
@@ -141,7 +141,7 @@ def film_time() -> str:
     for name, (seconds, gigabytes) in choice_costs().items():
         hours = seconds * 24 * 90 / 60
         estimates = (f"{float(f'{hours * pixels / (320 * 240):.2g}'):.0f}" for pixels in (320 * 240, 720 * 480))
-        body.append([name, f"{seconds:.2f}", f"{gigabytes:.1f}", *estimates])
+        body.append([name, f"{seconds:.3f}", f"{gigabytes:.1f}", *estimates])
     return table(["model", "s per frame", "GB", "core-hours from 320x240", "from 720x480"], body)
 
 

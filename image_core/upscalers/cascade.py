@@ -11,11 +11,15 @@ from image_core.kernel.resampling import stretch_mask
 from image_core.local_strength.structure import find_remaining_noise, weigh_noise
 from image_core.options import UpscaleOptions
 from image_core.upscalers.arrays import pull_back
-from image_core.upscalers.contours import keep_contours
-from image_core.upscalers.interface import AnchorLimits, BlendProfile, Request, Size, Upscaler
+from image_core.upscalers.interface import BlendProfile, Request, Size, Upscaler
 from image_core.upscalers.restored import RestoredUpscaler, strip_restoration_options
 
 LEAST_SHARE = 0.2
+
+SHARP_SHARE = 0.6
+FULL_DEBLUR = 0.2
+"""In a sharp video, what is soft is out of focus, which the generator cannot tell from a small part of the frame. So it
+counts with this share, and fully from this `deblur` on."""
 
 
 class Cascade(RestoredUpscaler):
@@ -25,8 +29,6 @@ class Cascade(RestoredUpscaler):
     calibration = CALIBRATIONS["x4"]
     blend = BlendProfile(chroma=False, holds_still=True)
     guards_images = False
-    anchor_limits = AnchorLimits(in_frame=0.2, in_region=0.8)
-    """Where no anchor matches, the restored picture shows, which is nearly as sharp."""
 
     def __init__(self, compact: CompactUpscaler, model: Upscaler, options: UpscaleOptions) -> None:
         super().__init__(compact, model, options)
@@ -52,12 +54,18 @@ class Cascade(RestoredUpscaler):
         source = request.image
         restored = cast(ImageArray, request.start)
         size = result.shape[:2]
-        keeps_grain = (self.defaults or {}).get("denoise") == 0  # such a generator has learned no perceptual loss
-        if request.is_multi_frame and not (keeps_grain or self.is_pinned):
-            keep_contours(source, restored, given_controls(self.options).get("denoise", 0), result, start)
         if weigh_noise(request.noise):
             pull_back(result, start, stretch_mask(find_remaining_noise(source, restored, request.noise), size))
-        # below x4 the start is sharper than those of the training, and would be overdone
-        share = max(LEAST_SHARE, factor_between(source.shape, size) / 2 - 1)
+        share = self.choose_share(factor_between(source.shape, size), request.is_multi_frame)
         if share < 1:
             pull_back(result, start, 1 - share)
+
+    def choose_share(self, factor: float, is_video: bool) -> float:
+        """Return how much of the generator's change to the start is kept."""
+        # below x4 the start is sharper than those of the training, and would be overdone
+        share = min(1, max(LEAST_SHARE, factor / 2 - 1))
+        keeps_grain = (self.defaults or {}).get("denoise") == 0  # such a generator has learned no perceptual loss
+        if not is_video or keeps_grain or self.is_pinned:
+            return share
+        softness = min(1, given_controls(self.options).get("deblur", 0) / FULL_DEBLUR)
+        return share * (SHARP_SHARE + (1 - SHARP_SHARE) * softness)

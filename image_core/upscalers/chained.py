@@ -12,7 +12,7 @@ from image_core.local_strength.structure import find_remaining_noise, weigh_nois
 from image_core.options import UpscaleOptions
 from image_core.upscalers.added_detail import add_detail, make_guide, weigh_detail
 from image_core.upscalers.arrays import restore_tones
-from image_core.upscalers.contours import find_texture, read_lumas
+from image_core.upscalers.faint_texture import find_texture, read_lumas
 from image_core.upscalers.interface import BlendProfile, Prediction, Request, Size, Upscaler
 from image_core.upscalers.restored import RestoredUpscaler, strip_restoration_options
 

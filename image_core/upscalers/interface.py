@@ -135,13 +135,6 @@ class BlendProfile(NamedTuple):
     holds_still: bool = False
 
 
-class AnchorLimits(NamedTuple):
-    """Say what share of a frame's edges may be found in neither anchor before the model has to run on that frame."""
-
-    in_frame: float = 0.1
-    in_region: float = 0.6
-
-
 class Upscaler:
     """Upscale batches of images with a loaded model and its settings. Knows nothing of files or time.
 
@@ -181,7 +174,6 @@ class Upscaler:
     deinterlacer = "network"
     """What `--deinterlacer auto` stands for."""
     blend = BlendProfile()
-    anchor_limits = AnchorLimits()
     calibration = USUAL_CALIBRATION
     """Chooses the automatic controls for a video that it upscales."""
     guards_images = True

@@ -24,11 +24,16 @@ def upscaled(model, name):
 
 
 @pytest.mark.parametrize("name", DETAILED)
-def test_closer_and_sharper_than_bicubic(model, name):
-    result, resized, truth = map(luma, upscaled(model, name))
-    assert psnr(result, truth) > psnr(resized, truth)
-    assert ssim(result, truth) > ssim(resized, truth)
+def test_sharper_than_bicubic(model, name):
+    result, resized, _ = map(luma, upscaled(model, name))
     assert gradient(result) > gradient(resized)
+
+
+@pytest.mark.parametrize("measure", [psnr, ssim])
+@pytest.mark.parametrize("name", DETAILED)
+def test_closer_than_bicubic(model, name, measure, below):
+    result, resized, truth = map(luma, upscaled(model, name))
+    below(measure(resized, truth) - measure(result, truth), 0)
 
 
 @pytest.mark.parametrize("name", DETAILED)

@@ -40,7 +40,7 @@ def test_blocks_are_known_by_mean_and_deviation():
 def test_it_takes_the_place_of_the_unet(bundle):
     own, light = (load_generator(bundle, light=light) for light in (False, True))
     assert isinstance(light.unet, LightUNet) and not isinstance(own.unet, LightUNet)
-    latent = torch.randn(1, 16, 45, 63)  # of whole blocks in no direction
+    latent = torch.randn(1, own.unet.config.in_channels, 45, 63)  # of whole blocks in no direction
     with torch.inference_mode():
         assert light.predict_noise(latent, torch.zeros(1, 1, 1)).shape == latent.shape
 

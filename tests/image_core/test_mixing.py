@@ -68,7 +68,7 @@ def test_what_does_not_fit_is_refused_and_leaves_nothing(lite, other, tiny_bundl
     tensors = load_file(file)
     save_file(tensors | {"conv_in.bias": torch.zeros(3)}, file)
     write_config(other.path, other.config)
-    with pytest.raises(CheckpointError, match=r"conv_in\.bias is \(32,\) and \(3,\)"):
+    with pytest.raises(CheckpointError, match=r"conv_in\.bias is \(96,\) and \(3,\)"):
         mix_models(lite, read_bundle(other.path), 0.5, tmp_path / "mix")
     with pytest.raises(OutputError, match="exists already"):
         mix_models(lite, lite, 0.5, other.path)

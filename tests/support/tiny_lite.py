@@ -1,6 +1,7 @@
 """A tiny random model of the embedded kind, and upscalers around it."""
 
 import dataclasses
+import json
 import shutil
 
 import numpy as np
@@ -42,9 +43,10 @@ def write_plain(folder, light_unet=False, **described):
         from diffusers import UNet2DConditionModel
 
         torch.manual_seed(0)
+        channels = json.loads(lite.file("unet.json").read_text())["in_channels"]
         shape = {
             "down_block_types": ("DownBlock2D",) * 2, "up_block_types": ("UpBlock2D",) * 2,
-            "in_channels": SEEN * 16, "out_channels": 16,
+            "in_channels": SEEN * channels, "out_channels": channels,
             "block_out_channels": (16, 32), "layers_per_block": 1, "norm_num_groups": 16, "cross_attention_dim": 1,
         }  # fmt: skip
         write_network(folder, LIGHT_UNET, LightUNet(UNet2DConditionModel(**shape)))

@@ -98,7 +98,7 @@ def test_a_job_computes_what_was_trained(small, trained, tmp_path, monkeypatch):
     chain.upscaler.generator = generator = load_generator(model.spec.bundle)
     generator.autoencoder.from_latent.weight.data *= 100  # two steps have left the latent almost without effect
     chain.upscaler.blend = BlendProfile(limit=0)  # the pixel blend follows what is trained
-    monkeypatch.setattr("image_core.upscalers.cascade.keep_contours", lambda *_: None)  # and so does this mix
+    monkeypatch.setattr("image_core.upscalers.cascade.SHARP_SHARE", 1.0)  # and so does this mix
     made, low = [frame.image for _, frame in chain.frames()][-1].astype(int), torch.zeros(3, 6, 96, 128)
     for planes, frame in zip(low, seen, strict=True):
         planes[:3] = to_tensor([resize_bicubic(frame.rgb, 96, 128)])[0]

@@ -86,11 +86,10 @@ class Anchors(Stage):
 
     def divide(self, drawings: Sequence[Drawing], smoothed: Sequence[Smoothed]) -> list[Frame]:
         found, last = {}, len(drawings) - 1
-        limits = self.model.anchor_limits
         for place in sorted(range(1, last), key=lambda place: abs(2 * place - last)):
             own = smoothed[place]
             matches = match_frames(own, smoothed[0]), match_frames(own, smoothed[last])
-            regions = choose_regions(own, matches, self.allows_regions, limits) if self.adapts else ()
+            regions = choose_regions(own, matches, self.allows_regions) if self.adapts else ()
             if regions is None:
                 halves = slice(place + 1), slice(place, None)
                 return [frame for half in halves for frame in self.divide(drawings[half], smoothed[half])]

@@ -6,23 +6,22 @@ import cv2
 import numpy as np
 
 from image_core.images import Region, Values
-from image_core.upscalers.interface import AnchorLimits
 from osediff_video.flow.matching import Match, Smoothed
 from osediff_video.flow.regions import convert_to_samples, find_disjoint_regions
 
 CELL_PX, MARGIN_PX, CLEAR_EDGE, MOST_IN_CELLS = 4, 8, 30, 0.3
 """A region covers the cells around which more of the edges are unmatched, and a margin that the model only reads."""
 
+MOST_IN_FRAME = 0.1
+MOST_IN_REGION = 0.6
 REGION_PX = 32
-"""The side of the squares of `AnchorLimits.in_region`."""
+"""The share of a frame's edges, and of those in a square of this side, that may be found in neither anchor."""
 
 MOST_AREA = 0.4
 """A frame whose regions cover more becomes an anchor, which helps its neighbours too."""
 
 
-def choose_regions(
-    own: Smoothed, matches: Sequence[Match], allows_regions: bool, limits: AnchorLimits
-) -> tuple[Region, ...] | None:
+def choose_regions(own: Smoothed, matches: Sequence[Match], allows_regions: bool) -> tuple[Region, ...] | None:
     """Return what the model has to compute of a frame that is matched with both anchors; None is all of it."""
     edges = np.minimum(own.planes[..., 3] / np.float32(CLEAR_EDGE), 1)
     missing = (1 - matches[0].confidence - matches[1].confidence).clip(0, 1) * edges
@@ -32,7 +31,7 @@ def choose_regions(
         regions = tuple(convert_to_samples(region, CELL_PX, missing.shape) for region in in_cells)
         return regions if sum(missing[region].size for region in regions) <= MOST_AREA * missing.size else None
     in_region = cv2.blur(missing, (REGION_PX, REGION_PX), borderType=cv2.BORDER_CONSTANT).max()
-    return () if missing.sum() <= limits.in_frame * edges.sum() and in_region <= limits.in_region else None
+    return () if missing.sum() <= MOST_IN_FRAME * edges.sum() and in_region <= MOST_IN_REGION else None
 
 
 def weigh_regions(regions: Sequence[Region], size: Sequence[int]) -> Values:
