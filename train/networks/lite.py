@@ -45,10 +45,9 @@ def start_from_input(generator: Generator) -> None:
     """
     autoencoder = generator.autoencoder
     assert isinstance(autoencoder, LiteAutoencoder)
-    for name, weight in generator.named_parameters():
+    for name, parameter in generator.named_parameters():
         if name.endswith(("conv2.weight", "conv_out.weight")):
-            nn.init.kaiming_uniform_(weight, a=5**0.5)
-            weight /= 2
+            nn.init.kaiming_uniform_(parameter, a=5**0.5).div_(2)
     for parameter in (*autoencoder.to_patch.parameters(), *autoencoder.projection.parameters()):
         parameter.zero_()
     for weight in (autoencoder.from_image.weight, autoencoder.get_parameter("encoder.0.weight")):
@@ -56,7 +55,7 @@ def start_from_input(generator: Generator) -> None:
         by_pixel += DETAIL_GAIN * (by_pixel - by_pixel.mean(2, keepdim=True))
     generator.get_parameter("unet.conv_in.weight").mul_(UNET_GAIN)
     for parameter in autoencoder.encoder[-1].parameters():
-        parameter *= 2
+        parameter.mul_(2)
     for parameter in autoencoder.from_latent.parameters():
         # the same at each place within a latent position, or it would start with a pattern on that grid
         by_place = parameter.unflatten(0, (-1, autoencoder.growth**2))
