@@ -8,6 +8,7 @@ import pytest
 import torch
 
 from image_core.bundle import EMBEDDED, read_bundle
+from image_core.controls import given_controls
 from image_core.errors import CheckpointError, RecipeError
 from image_core.images import resize_bicubic, to_eight_bit
 from image_core.kinds import CONTROLS
@@ -76,8 +77,10 @@ def frames_of(clip, model, scale, span=(), controls=STRONG, **video):
 @pytest.mark.parametrize("controls", [{}, STRONG], ids=["auto", "given"])
 def test_untrained_it_returns_the_restored_image(untrained, controls):
     image = noisy(1)[0]
-    doubled = load_upscaler("lite-x2", UpscaleOptions(2, **controls), device="cpu")([image * np.uint16(257)])[0]
-    result = load_upscaler(untrained, UpscaleOptions(4, **controls), device="cpu")([image])[0]
+    cascade = load_upscaler(untrained, UpscaleOptions(4, **controls), device="cpu")
+    chosen = given_controls(cascade.for_damage(cascade.first_stage.find_damage(image), is_image=True).options)
+    doubled = load_upscaler("lite-x2", UpscaleOptions(2, **chosen), device="cpu")([image * np.uint16(257)])[0]
+    result = cascade([image])[0]
     assert np.abs(result.astype(int) - to_eight_bit(resize_bicubic(doubled, 192, 256))).max() <= 1
 
 
