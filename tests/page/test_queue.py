@@ -212,9 +212,11 @@ def test_one_failure_does_not_stop_the_others(tmp_path, request_of, capsys):
             raise ZeroDivisionError("surprise")
         return PLAIN(request, progress)
 
-    with Queue(tmp_path / "queue", work) as queue:
-        queue.add(replace(request_of, target=str(tmp_path / "bad.mkv")))
-        queue.add(request_of)
+    queue = Queue(tmp_path / "queue", work)
+    # both before the start: added after the failure, the same source would replace the failed entry
+    queue.add(replace(request_of, target=str(tmp_path / "bad.mkv")))
+    queue.add(request_of)
+    with queue:
         until(lambda: state(queue, 2) == "done")
         assert state(queue, 1) == "failed" and queue.listed()[0].lines == ("ZeroDivisionError: surprise",)
     assert "surprise" in capsys.readouterr().err
