@@ -30,7 +30,7 @@ from train.stages.generator import GeneratorStage, Parts
 from train.stages.miniature import AutoencoderStage, DiffusionStage
 from train.stages.prior import PriorStage
 from train.stages.tuning import TuningStage
-from train.start import BLOCK, build_lite, build_sd21, load_prior
+from train.start import BLOCK, build_cascade, build_lite, build_sd21, load_prior
 from train.state import load_partial
 from train.validation import Validation
 
@@ -72,8 +72,7 @@ def build_stage(recipe: Recipe, device: torch.device, stored: Mapping[str, Tenso
         if recipe.model == "compact":
             return CompactStage(recipe, device, lpips)
         teacher = load_prior(Path(recipe.start.prior)) if recipe.vsd.weight else None
-        restorer = build_lite(recipe, block_latent(recipe), None, is_resumed=bool(stored))
-        return CascadeStage(recipe, restorer.generator, device, lpips, teacher)
+        return CascadeStage(recipe, build_cascade(recipe, is_resumed=bool(stored)), device, lpips, teacher)
     if recipe.model == "sd21":
         return GeneratorStage(recipe, _sd21_parts(recipe, device))
     if recipe.model == "miniature":

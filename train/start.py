@@ -76,23 +76,30 @@ def build_lite(recipe: Recipe, latent: BlockLatent, prior: Prior | None, is_resu
     With `lora.freeze_base` the prior keeps its last layer, and adapters learn.
     is_resumed: a checkpoint will replace all weights, so the start is not read.
     """
-    generator = build_generator(recipe.lite, recipe.model == "cascade")
-    if recipe.model == "cascade":
-        start_from_input(generator)
-    else:
-        start_from_blocks(generator, latent)
+    generator = build_generator(recipe.lite)
+    start_from_blocks(generator, latent)
     if prior is not None:
         generator.unet = copy.deepcopy(prior.unet).requires_grad_(True)
         if not recipe.lora.freeze_base:
             nn.init.zeros_(generator.unet.conv_out.weight)
             nn.init.zeros_(generator.unet.conv_out.bias)
     restorer = Restorer(generator, use_unet=recipe.stage != "autoencoder")
-    if (start := recipe.start.generator) and not is_resumed:
-        _start_from_run(restorer, Path(start)) if is_run(start) else _start_from_bundle(restorer, start)
+    if not is_resumed:
+        _load_start(restorer, recipe.start.generator)
     generator.unet.requires_grad_(restorer.use_unet)
     if recipe.lora.freeze_base:
         _adapt_lite(generator, recipe.lora.rank)
     return restorer.to(memory_format=torch.channels_last)
+
+
+def build_cascade(recipe: Recipe, is_resumed: bool = False) -> Generator:
+    """Build a cascade's generator, which returns its input or is `recipe.start.generator`. See `build_lite`."""
+    generator = build_generator(recipe.lite, cascade=True)
+    start_from_input(generator)
+    restorer = Restorer(generator)
+    if not is_resumed:
+        _load_start(restorer, recipe.start.generator)
+    return restorer.to(memory_format=torch.channels_last).generator
 
 
 def _adapt_lite(generator: Generator, rank: int) -> None:
@@ -138,6 +145,15 @@ def with_start_shape(recipe: Recipe, run: Path) -> Recipe:
 def find_start(name: str) -> Bundle:
     """Return a start bundle. Retired recipes name lite-faithful of 0.1.0, for which the present one stands in."""
     return find_model("lite-faithful" if name == "lite-0.1.0" and not Path(name).exists() else name)
+
+
+def _load_start(restorer: Restorer, start: str) -> None:
+    if not start:
+        return
+    if is_run(start):
+        _start_from_run(restorer, Path(start))
+    else:
+        _start_from_bundle(restorer, start)
 
 
 def _start_from_run(restorer: Restorer, run: Path) -> None:

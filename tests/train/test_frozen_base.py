@@ -41,6 +41,22 @@ def test_only_adapters_and_the_first_layer_learn_and_the_export_merges_them(reci
     assert (exported - trained).abs().max() < 0.05 * (untrained - trained).abs().max()  # the export is float16
 
 
+@pytest.mark.slow
+def test_a_run_resumes_with_its_own_base_when_the_start_is_replaced(recipe, images, tmp_path):
+    first = tmp_path / "first"
+    run(tiny(tmp_path, images, "stage=autoencoder"), first, quiet)
+    adapted = recipe("lora.freeze_base=true", f"start.generator={first.as_posix()!r}", "loop.checkpoint_every=1")
+    run(adapted, tmp_path / "run", quiet)
+    uninterrupted = averaged(read_run(tmp_path / "run"))
+
+    max((tmp_path / "run").glob("step-*.pt")).unlink()
+    assert read_run(tmp_path / "run")["step"] == adapted.loop.steps - 1
+    shutil.rmtree(first)
+    run(tiny(tmp_path, images, "stage=autoencoder", "loop.seed=5"), first, quiet)
+    run(adapted, tmp_path / "run", quiet)
+    torch.testing.assert_close(averaged(read_run(tmp_path / "run")), uninterrupted, rtol=0, atol=0)
+
+
 @pytest.mark.parametrize("name", ["sd21", "lite-one-stage"])
 @pytest.mark.parametrize("key", ["lora.freeze_base", "loss.reconstruction"])
 def test_its_keys_are_refused_where_they_do_nothing(name, key):
