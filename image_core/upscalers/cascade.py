@@ -56,7 +56,7 @@ class Cascade(RestoredUpscaler):
         size = result.shape[:2]
         if weigh_noise(request.noise):
             pull_back(result, start, stretch_mask(find_remaining_noise(source, restored, request.noise), size))
-        share = self.choose_share(factor_between(source.shape, size), request.is_multi_frame)
+        share = self.choose_share(factor_between(source.shape, size), request.is_video)
         if share < 1:
             pull_back(result, start, 1 - share)
 

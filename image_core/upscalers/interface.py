@@ -49,7 +49,7 @@ class Request:
     regions: only these parts are needed; see `Upscaler.computes_regions`. defers_decoding: see `Prediction`.
     deep: the result may have 16 bits whatever the image has, for a later stage.
     noise: the amount found in a single image that was restored, from 0 to 1.
-    prepared: set by `Upscaler.prepare`, for that model alone.
+    prepared: set by `Upscaler.prepare`, for that model alone. is_video: the image is a frame of a video.
     """
 
     image: ImageArray
@@ -63,6 +63,7 @@ class Request:
     mix: Callable[[Values, Values], None] | None = None
     noise: float = 0.0
     prepared: Any = None
+    is_video: bool = False
 
 
 @dataclass(frozen=True)

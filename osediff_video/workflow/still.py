@@ -119,7 +119,8 @@ def still(
     image, used = fuse_burst(seen, at, *larger)
     record = None
     if upscaler is not None:
-        image = upscaler.predict([Request(seen[at], start=image, is_multi_frame=True)], larger)[0].array()
+        request = Request(seen[at], start=image, is_multi_frame=True, is_video=True)
+        image = upscaler.predict([request], larger)[0].array()
         text = describe(upscaler.identity, high, size[0])
         record = Record(text, upscaler.generative) if text else None
     edges = zip((top - y, left - x), factors, larger, size, strict=True)

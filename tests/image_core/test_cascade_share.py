@@ -10,7 +10,7 @@ from osediff_video import UpscaleOptions, load_upscaler
 def measure_share(model, deblur, is_video, scale=4):
     """Return what is left of a generator's change to the start."""
     cascade = load_upscaler(model, UpscaleOptions(scale, deblur=deblur))
-    request = Request(np.zeros((8, 8, 3), np.uint8), start=np.zeros((16, 16, 3), np.uint8), is_multi_frame=is_video)
+    request = Request(np.zeros((8, 8, 3), np.uint8), start=np.zeros((16, 16, 3), np.uint8), is_video=is_video)
     start = np.zeros((8 * scale, 8 * scale, 3), np.float32)
     result = start + 0.5
     cascade.combine(request, start, result)

@@ -182,6 +182,7 @@ class Detail(Stage):
             regions=frame.side[Between].regions if Between in frame.side else (),
             defers_decoding=video.temporal == "latent",
             deep=True,
+            is_video=True,
         )
 
     def finish_batch(self, started: Started) -> list[Frame]:
