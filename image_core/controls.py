@@ -63,14 +63,14 @@ class Calibration(NamedTuple):
     limits: each amount alone counts as clean up to its limit; several add up as a vector's components do.
     gains, offsets: of each control, as a linear function of its amount.
     blur_per_halos: so much of the blur is left for each unit of halos, which sharpening would strengthen.
-    image_deblur: the gain of `deblur` in a single image, for the model that has this row for video.
+    image_row: the row that a model with this one for video takes for single images.
     """
 
     limits: Controls
     gains: Controls
     offsets: Controls
     blur_per_halos: float = 0.0
-    image_deblur: float = 1.0
+    image_row: str = "image"
 
     def is_clean(self, found: Controls) -> bool:
         return sum((amount / limit) ** 2 for amount, limit in zip(found, self.limits, strict=True)) <= 1
@@ -88,12 +88,15 @@ CALIBRATIONS = {
         Controls(0.15, 0.22, 0.13, 0.49), Controls(0.9, 1.25, 0.8, 1), Controls(0, -0.05, 0.01, -0.1), 0.33
     ),
     "x4": Calibration(
-        Controls(0.1, 0.2, 0.2, 0.32), Controls(1, 1.6, 1, 1), Controls(-0.05, 0, -0.15, -0.2), image_deblur=0.7
+        Controls(0.1, 0.2, 0.2, 0.32), Controls(1, 1.6, 1, 1), Controls(-0.05, 0, -0.15, -0.2), image_row="x4 image"
     ),
     "faithful": Calibration(
         Controls(0.16, 0.3, 0.46, 0.62), Controls(1, 1.5, 1.1, 1), Controls(-0.05, -0.1, -0.05, -0.1)
     ),
     "image": Calibration(Controls(0.2, 0.22, math.inf, 0.62), Controls(1.23, 1, 1, 1), Controls(0, 0, -0.05, -0.25)),
+    "x4 image": Calibration(
+        Controls(0.2, 0.22, math.inf, 0.62), Controls(1.23, 0.7, 1, 1), Controls(0, 0, -0.05, -0.25)
+    ),
 }
 """Fitted by `benchmarks.calibration`: those for video to PSNR and LPIPS, the faithful one to PSNR alone.
 
@@ -101,7 +104,7 @@ The rows x2 and x4 were then adjusted with `benchmarks.harm --tuning` and `bench
 needs its slight blur removed, above all at x4. At x2, a gain replaces a fitted offset that left slight noise, and the
 limit of compression lies between most estimates for H.264 at CRF 23 and at 30: restoration takes twice the time.
 x1 is set by hand: without upscaling only clear damage is worth a change, and a camera's halos do not grow.
-The row for images is set by hand too: strong grain has to go completely, but skin soon turns waxy, and sharpening
+The rows for images are set by hand too: strong grain has to go completely, but skin soon turns waxy, and sharpening
 alone is the photographer's choice. At x4 an image gets less of it, since the generator sharpens too.
 """
 
@@ -141,8 +144,7 @@ def choose_calibration(options: Options, is_image: bool, video: Calibration) -> 
     if given_controls(options).get("denoise") == 0:
         return CALIBRATIONS["faithful"]
     if is_image:
-        image = CALIBRATIONS["image"]
-        return image._replace(gains=image.gains._replace(deblur=video.image_deblur))
+        return CALIBRATIONS[video.image_row]
     return CALIBRATIONS["x1"] if options.scale < 1.25 else video
 
 

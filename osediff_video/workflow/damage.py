@@ -5,9 +5,10 @@ from dataclasses import dataclass, replace
 from image_core.arguments import AnyPath, check_arguments
 from image_core.compact.photo_estimator import estimate_image_damage
 from image_core.compact.weights import read_estimator
-from image_core.controls import CALIBRATIONS, Calibration, Controls, chosen_controls, describe
+from image_core.controls import USUAL_CALIBRATION, Calibration, Controls, chosen_controls, describe
 from image_core.kinds import CASCADE
 from image_core.options import Engine, Precision, UpscaleOptions, with_defaults
+from image_core.upscalers.cascade import Cascade
 from osediff_video.images.image_file import read_image
 from osediff_video.plan import VideoPlan
 from osediff_video.resolve.job import resolve_job
@@ -35,7 +36,7 @@ class Damage:
 
     @property
     def _calibration(self) -> Calibration:
-        return CALIBRATIONS["x4" if self.is_cascade else "x2"]
+        return Cascade.calibration if self.is_cascade else USUAL_CALIBRATION
 
     def _complete(self, options: UpscaleOptions | None) -> UpscaleOptions:
         options = with_defaults(options or UpscaleOptions(), self.defaults)
