@@ -60,7 +60,7 @@ def add_lines(signal: Signal, rng: Generator) -> Floats:
         change[:, 0] = 0
     change[:, rng.integers(2) :: 2] = 0
     change = each(change, resizer(height, width, draw_scaler(rng)))
-    add_unmeasured(signal, change)
+    signal.add_unmeasured(change)
     return np.asarray(change[signal.middle])
 
 
@@ -92,7 +92,7 @@ def add_overlays(signal: Signal, fonts: Sequence[Path], rng: Generator) -> None:
                 mask[:, :rows] = mask[:, -rows:] = 1
         mask = mask[:, :: rng.choice([1, -1])]
         luma, chroma = planes(overlaid(packed(signal.luma, signal.chroma), fonts, rng))
-        add_unmeasured(signal, mask * (luma[:, 0] - signal.luma), mask[::2, ::2] * (chroma - signal.chroma))
+        signal.add_unmeasured(mask * (luma[:, 0] - signal.luma), mask[::2, ::2] * (chroma - signal.chroma))
 
 
 def add_dirt(signal: Signal, rng: Generator) -> None:
@@ -111,14 +111,8 @@ def add_dirt(signal: Signal, rng: Generator) -> None:
             cv2.line(cover, (x, int(rng.integers(-height, height))), (x, height), (int(rng.integers(15, 110)),))
     sigma = rng.uniform(0.2, 0.7)
     shares = each(covers, gaussian(sigma, sigma)) * np.float32(rng.uniform(0.4, 1) / 255)
-    add_unmeasured(signal, shares * (int(rng.choice([16, 235])) - signal.luma))
+    signal.add_unmeasured(shares * (int(rng.choice([16, 235])) - signal.luma))
     if rng.random() < 0.5:
         edge = np.zeros((height, width), np.float32)
         edge[: rng.integers(5)] = edge[:, : rng.integers(7)] = 1
-        add_unmeasured(signal, edge[:: rng.choice([1, -1]), :: rng.choice([1, -1])] * (24 - signal.luma))
-
-
-def add_unmeasured(signal: Signal, luma: Floats, chroma: Floats | float = 0.0) -> None:
-    """Change the picture and its probes alike, so that the change counts as neither noise nor compression."""
-    signal.add(luma, chroma)
-    signal.clean = signal.clean + luma[signal.middle]
+        signal.add_unmeasured(edge[:: rng.choice([1, -1]), :: rng.choice([1, -1])] * (24 - signal.luma))

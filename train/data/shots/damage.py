@@ -61,12 +61,16 @@ class Signal:
     def add(self, luma: Floats, chroma: Floats | float = 0.0) -> None:
         self.luma, self.chroma, self.noisy = self.luma + luma, self.chroma + chroma, self.noisy + luma[self.middle]
 
+    def add_unmeasured(self, luma: Floats, chroma: Floats | float = 0.0) -> None:
+        """Change the picture and its probes alike, so that the change counts as neither noise nor compression."""
+        self.add(luma, chroma)
+        self.clean = self.clean + luma[self.middle]
+
     def comb(self) -> None:
-        """Take every second line from the next frame. No control measures this, so the probes get it too."""
+        """Take every second line from the next frame."""
         change = np.diff(self.luma, axis=0, append=self.luma[-1:])
         change[:, ::2] = 0
-        self.add(change)
-        self.clean = self.clean + change[self.middle]
+        self.add_unmeasured(change)
 
     def encode(self, codec: str, options: dict[str, str], top: int = 0, left: int = 0) -> None:
         """Encode and decode. top, left: even offsets of the block grid, as cropping leaves them."""
