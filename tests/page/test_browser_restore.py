@@ -127,7 +127,7 @@ def test_one_button_restores_videos_and_albums_and_results_are_not_reopened(page
     button(page, "Change the output folder").click()
     control(page, "Folder").fill("Family")
     button(page, "Use this folder").click()
-    page.locator("#folders").wait_for(state="hidden")  # while it is open, the page behind it takes no text
+    page.locator("#folders").wait_for(state="hidden")  # while it is open, the fields behind it take no text
     open_folder(page, "Family", 3)
     until(page, "[...document.querySelectorAll('#files img')].every((image) => image.naturalWidth > 4)")
     page.locator("#files .file", has_text="0.jpg").click()
