@@ -144,7 +144,7 @@ def build_detail(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts 
 
 def list_image_stages(model: Upscaler) -> list[Stage]:
     """Return the stages that follow the model in an image, a video of one frame. Raises as `build_image_faces`."""
-    guard = Guard(VideoOptions()) if model.guarded and model.has_detail and model.guards_images else None
+    guard = Guard(VideoOptions()) if model.guarded and model.has_detail else None
     return [stage for stage in (guard, build_image_faces(model)) if stage]
 
 

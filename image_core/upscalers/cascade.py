@@ -2,13 +2,11 @@
 
 from dataclasses import replace
 from functools import partial
-from typing import Any, cast
+from typing import Any
 
 from image_core.compact.upscaler import CompactUpscaler
 from image_core.controls import CALIBRATIONS, given_controls
-from image_core.images import ImageArray, Values, factor_between
-from image_core.kernel.resampling import stretch_mask
-from image_core.local_strength.structure import find_remaining_noise, weigh_noise
+from image_core.images import Values, factor_between
 from image_core.options import UpscaleOptions
 from image_core.upscalers.arrays import pull_back
 from image_core.upscalers.interface import BlendProfile, Request, Size, Upscaler
@@ -28,7 +26,6 @@ class Cascade(RestoredUpscaler):
     is_cascade = True
     calibration = CALIBRATIONS["x4"]
     blend = BlendProfile(chroma=False, holds_still=True)
-    guards_images = False
 
     def __init__(self, compact: CompactUpscaler, model: Upscaler, options: UpscaleOptions) -> None:
         super().__init__(compact, model, options)
@@ -50,22 +47,19 @@ class Cascade(RestoredUpscaler):
         return replace(request, mix=partial(self.combine, request))
 
     def combine(self, request: Request, start: Values, result: Values) -> None:
-        """Move the generator's result towards the upsampled start where that is better, in place."""
-        source = request.image
-        restored = cast(ImageArray, request.start)
-        size = result.shape[:2]
-        if weigh_noise(request.noise):
-            pull_back(result, start, stretch_mask(find_remaining_noise(source, restored, request.noise), size))
-        share = self.choose_share(factor_between(source.shape, size), request.is_video)
+        """Move the generator's result for a video frame towards the upsampled start, in place."""
+        if not request.is_video:
+            return
+        share = self.choose_video_share(factor_between(request.image.shape, result.shape[:2]))
         if share < 1:
             pull_back(result, start, 1 - share)
 
-    def choose_share(self, factor: float, is_video: bool) -> float:
+    def choose_video_share(self, factor: float) -> float:
         """Return how much of the generator's change to the start is kept."""
         # below x4 the start is sharper than those of the training, and would be overdone
         share = min(1, max(LEAST_SHARE, factor / 2 - 1))
         keeps_grain = (self.defaults or {}).get("denoise") == 0  # such a generator has learned no perceptual loss
-        if not is_video or keeps_grain or self.is_pinned:
+        if keeps_grain or self.is_pinned:
             return share
         softness = min(1, given_controls(self.options).get("deblur", 0) / FULL_DEBLUR)
         return share * (SHARP_SHARE + (1 - SHARP_SHARE) * softness)

@@ -177,8 +177,6 @@ class Upscaler:
     blend = BlendProfile()
     calibration = USUAL_CALIBRATION
     """Chooses the automatic controls for a video that it upscales."""
-    guards_images = True
-    """Whether a guarded model is guarded in single images too."""
     spec: LoadSpec | None = None
     """What a one-step model was loaded from."""
     loaded_as: dict[str, Any] | None = None

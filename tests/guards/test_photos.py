@@ -66,21 +66,27 @@ def test_the_reported_flags_repeat_auto():
     assert np.array_equal(model([image]), fixed([image]))
 
 
-@pytest.mark.parametrize("name", ["lite", "best"])
-def test_detail_goes_on_contours_and_not_on_remaining_noise(name, request):
+@pytest.fixture
+def grainy_edge():
     image = np.full((64, 96, 3), 70, np.uint8)
     image[:, 72:] = 190
-    image = CASES["coarse"](image)
+    return CASES["coarse"](image)
+
+
+def test_best_adds_detail_on_contours_and_not_on_remaining_noise(grainy_edge, shared):
     too_little = Controls(denoise=0.2)._asdict()
-    if name == "best":
-        peer = request.getfixturevalue("shared") / "data" / "peers" / "realesr-general-x4v3.safetensors"
-        model = load_upscaler(str(peer), UpscaleOptions(prefilter="lite-x2", **too_little))
-    else:
-        model = load_upscaler(name, UpscaleOptions(**too_little))
-    (restored,) = load_upscaler("lite-x2", UpscaleOptions(2, **too_little))([image])
-    added = np.abs(model([image])[0].astype(int) - resize_bicubic(restored, 256, 384))
+    peer = shared / "data" / "peers" / "realesr-general-x4v3.safetensors"
+    model = load_upscaler(str(peer), UpscaleOptions(prefilter="lite-x2", **too_little))
+    (restored,) = load_upscaler("lite-x2", UpscaleOptions(2, **too_little))([grainy_edge])
+    added = np.abs(model([grainy_edge])[0].astype(int) - resize_bicubic(restored, 256, 384))
     assert added[:, :256].mean() < 0.5
     assert added[:, 284:292].mean() > 2
+
+
+def test_the_generator_does_not_amplify_the_noise_that_auto_leaves(grainy_edge):
+    (restored,) = load_upscaler("lite-x2")([grainy_edge])
+    (result,) = load_upscaler("lite")([grainy_edge])
+    assert result[:, :256].std() < restored[:, :128].std()
 
 
 def test_a_soft_lens_is_not_oversharpened(shared):

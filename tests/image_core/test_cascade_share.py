@@ -3,8 +3,10 @@
 import numpy as np
 import pytest
 
+from image_core.upscalers import cascade as cascade_module
 from image_core.upscalers.interface import Request
-from osediff_video import UpscaleOptions, load_upscaler
+from osediff_video import UpscaleOptions, VideoOptions, load_upscaler, upscale_frames
+from tests.support.media_files import sample_image
 
 
 def measure_share(model, deblur, is_video, scale=4):
@@ -22,11 +24,27 @@ def test_a_video_gets_more_of_the_generator_the_softer_it_is():
     assert 0.4 < sharp < between < soft == softest == 1
 
 
-@pytest.mark.parametrize(("model", "is_video"), [("lite", False), ("lite-faithful", True)])
-def test_images_and_the_faithful_model_get_all_of_it(model, is_video):
-    assert measure_share(model, 0, is_video) == 1
+@pytest.mark.parametrize("scale", [2, 3, 4])
+def test_an_image_gets_all_of_it(scale):
+    assert measure_share("lite", 0, False, scale) == 1
 
 
-def test_it_fades_below_x4():
-    double, triple, eightfold = (measure_share("lite", 0, False, scale) for scale in (2, 3, 8))
+def test_the_faithful_model_gives_a_sharp_video_all_of_it():
+    assert measure_share("lite-faithful", 0, True) == 1
+
+
+def test_in_a_video_it_fades_below_x4():
+    double, triple, eightfold = (measure_share("lite", 1, True, scale) for scale in (2, 3, 8))
     assert 0 < double < triple < eightfold == 1
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("temporal", ["off", "pixel"])
+def test_a_frame_counts_as_video_with_and_without_multi_frame_upscaling(temporal, monkeypatch):
+    image = sample_image(0, 32, 48)
+    model = load_upscaler("lite", UpscaleOptions(denoise=0.1, deblur=0, dehalo=0, deblock=0.2))
+    video = VideoOptions(temporal=temporal)
+    (usual,) = upscale_frames([image], model=model, video=video)
+    monkeypatch.setattr(cascade_module, "SHARP_SHARE", 1)
+    (whole,) = upscale_frames([image], model=model, video=video)
+    assert np.abs(whole.astype(int) - usual).mean() > 0.1
