@@ -108,7 +108,7 @@ def main() -> None:
     commands = parser.add_subparsers(required=True)
     gains = commands.add_parser("gains")
     gains.add_argument("--data", type=Path, required=True, help="see benchmarks/README.md")
-    gains.add_argument("--scale", type=int, choices=(2, 4), default=2)
+    gains.add_argument("--scale", type=float, choices=(2, 3.2, 4), default=2)
     gains.add_argument("--cases", nargs="+", choices=CASES, default=list(CASES))
     gains.add_argument("--denoise", type=float, help="above 0, in place of auto")
     gains.set_defaults(run=print_gains)
