@@ -153,7 +153,8 @@ def test_frames_keep_place_and_time_and_are_made_as_is_said(way, source, tmp_pat
     if way == "only resized":
         expected = [cv2.resize(image, (64, 48), interpolation=cv2.INTER_CUBIC) for image in sources]
     else:
-        expected = load_upscaler("lite", UpscaleOptions(2, fast=bool(slow)))(sources)
+        model = load_upscaler("lite", UpscaleOptions(2, fast=bool(slow)))
+        expected = upscale_frames(sources, model=model, video=VideoOptions(temporal="off"))
     # but for the colours of the encoder
     assert all(np.abs(a.astype(int) - b).mean() < 1.5 for a, b in zip(images, expected, strict=True))
 
