@@ -73,8 +73,11 @@ class KernelEngine(Engine):
         if weights and self.binding:
             binding = self.binding.with_int16(self.spec.int16)
             self.version = binding.version
-            return KernelGenerator(self.prepare_array_generator(*weights), binding)
+            return self.wrap_array_generator(self.prepare_array_generator(*weights), binding)
         return self.load_torch_generator()
+
+    def wrap_array_generator(self, build: Callable[[Binding], ArrayGenerator], binding: Binding) -> StepNetwork:
+        return KernelGenerator(build, binding)
 
     def prepare_array_generator(
         self, autoencoder: Mapping[str, Values], unet: Mapping[str, Values]

@@ -7,15 +7,16 @@ the kernel needs it.
 import copy
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from functools import cache, partial
-from typing import ParamSpec, TypeVar
+from functools import cache, cached_property, partial
+from typing import ParamSpec, TypeVar, cast
 
 from image_core.compact.doubler import Doubler
 from image_core.compact.on_kernel import KernelDoubler
 from image_core.compact.weights import CompactWeights
 from image_core.controls import Controls
-from image_core.engines.interface import Convolutions, ImageNetwork, LoadSpec, StepNetwork
-from image_core.engines.kernel import KernelEngine, run_in_tiles
+from image_core.engines.interface import Convolutions, ImageNetwork, LoadSpec, Step, StepNetwork
+from image_core.engines.kernel import KernelEngine, KernelGenerator, run_in_tiles
+from image_core.engines.runner import Span
 from image_core.images import Values
 from image_core.kernel.binding import Binding
 from image_core.kernel.choice import has_int16
@@ -104,6 +105,9 @@ class NcnnEngine(KernelEngine):
         )
         return lambda binding: move_generator(build_on_cpu(binding), networks)
 
+    def wrap_array_generator(self, build: Callable[[Binding], ArrayGenerator], binding: Binding) -> StepNetwork:
+        return NcnnGenerator(build, binding, self)
+
     def load_torch_generator(self) -> StepNetwork:
         engine = self.fall_back()
         from image_core.engines.torch import read_generator, wrap_generator
@@ -125,6 +129,23 @@ class NcnnEngine(KernelEngine):
         on_cpu = super().wrap_feedforward(network, convs)
         run = partial(run_on_image, self.load_graph(write_feedforward(network, convs)), network, clamp=True)
         return on_cpu._replace(run=partial(run_in_tiles, run, network.scale))
+
+
+class NcnnGenerator(KernelGenerator):
+    """Compute on the GPU until it fails, and from then on with the generator of the engine's successor."""
+
+    def __init__(self, build: Callable[[Binding], ArrayGenerator], binding: Binding, engine: NcnnEngine) -> None:
+        super().__init__(build, binding)
+        self.engine = engine
+
+    @cached_property
+    def successor(self) -> KernelGenerator:
+        return cast(KernelGenerator, self.engine.successor.load_generator())
+
+    def select_generator(self, step: Step, image: Values, span: Span = None) -> ArrayGenerator:
+        if self.engine.has_left_gpu:
+            return self.successor.select_generator(step, image, span)
+        return super().select_generator(step, image, span)
 
 
 def move_doubler(on_cpu: Doubler, network: GpuNetwork, controls: Controls | None = None) -> Doubler:
