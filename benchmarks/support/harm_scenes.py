@@ -229,8 +229,10 @@ def compose_scene(material: Sequence[Path], kind: str, seed: int, scale: int) ->
 
 
 def write_source(scene: Scene, path: Path) -> None:
+    # with AVX-512, x264 otherwise encodes differently in each run
+    options = {"crf": str(scene.crf), "threads": "1", "x264-params": "cpu-independent=1"}
     with av.open(str(path), "w") as container:
-        stream = container.add_stream("libx264", 25, options={"crf": str(scene.crf), "threads": "1"})
+        stream = container.add_stream("libx264", 25, options=options)
         stream.height = scene.source.shape[1] * 2 // 3
         stream.width = scene.source.shape[2]
         for planes in scene.source:
