@@ -9,6 +9,7 @@ from fractions import Fraction
 from pathlib import Path
 
 import click
+import numpy as np
 import pytest
 from click.testing import CliRunner
 from PIL import Image
@@ -18,11 +19,13 @@ from docs.make_gallery.comparisons import COMPARISONS
 from image_core.community.catalogue import entries
 from image_core.community.install import write_bundle
 from image_core.models import catalogue, faces
+from tests.commands.test_restore_again import keep_both
 from tests.image_core.test_models import published  # noqa: F401 - a fixture
 from tests.image_core.test_tiny_decoder import write_tiny
 from tests.support.community_models import compact, write_model, write_onnx
 from tests.support.media_files import sample_image, write_video
-from tests.support.pairs import write_pairs
+from tests.support.pairs import draw_picture, reduce_picture, save_picture, to_bytes, write_pairs
+from tests.support.tiny_compact import write_clip
 from tests.test_docs import PAGES, ROOT, blocks, commands_of, read
 
 SMALLER = {
@@ -60,6 +63,7 @@ def write_inputs(folder):
     """Write the files that the pages name."""
     for name in ("in.mp4", "in.mkv", "good.mp4", "result.mp4", "samples/clip.mp4", "videos/a.mp4", "incoming/a.mp4"):
         video(folder / name)
+    video(folder / "result.mkv")
     video(folder / "films" / "Film.mkv")
     video(folder / "Family" / "holiday.mp4", [0, 40, 80, 120])
     video(folder / "in_x4.mp4", size=(96, 128))
@@ -105,6 +109,13 @@ def prepare(words, request):
         write_model(faces.get_folder() / faces.RESTORER, compact(1))
     if "taesd" in words:
         write_tiny(Path("taesd"))
+    if "bluray.mkv" in words:
+        frames = [np.roll(draw_picture(number // 14), number, 1) for number in range(42)]
+        write_clip(Path("bluray.mkv"), [to_bytes(frame) for frame in frames])
+        write_clip(Path("dvd.mkv"), [to_bytes(reduce_picture(frame)) for frame in frames])
+    if "TV/print (Standard).jpg" in words:
+        save_picture(Path("Family/print.jpg"), draw_picture(0))
+        keep_both(Path("Family/print.jpg"), "print (Standard).jpg", folder="TV")
     if line.startswith("eval results/ references/"):
         if not Path("results").exists():
             shutil.copytree("scans", "results")

@@ -18,10 +18,10 @@ pytestmark = pytest.mark.integration
 FADED = "--restore-color", "the colours look faded"
 
 
-def keep_both(source, name, **arguments):
+def keep_both(source, name, folder="out", **arguments):
     """Restore a file under another name, as the web UI does."""
-    restorer = Restorer("out", **arguments)
-    item = replace(find_sources(source, "out")[0], target=restorer.output / name, is_named=True)
+    restorer = Restorer(folder, **arguments)
+    item = replace(find_sources(source, folder)[0], target=restorer.output / name, is_named=True)
     assert restorer.run(restorer.plan(item, estimate=False)).state == "done"
     restorer.write_page()
 
