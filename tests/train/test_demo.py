@@ -17,6 +17,7 @@ from image_core.models.load_generator import load_generator
 from image_core.prompts.embedding import Prompts
 from tests.support.training_runs import learnt, same
 from train.demo.base import TIMESTEPS
+from train.demo.figures import draw_chart
 from train.demo.results import collect_curves, read_curve
 from train.demo.runs import prepare_demo
 from train.demo.scores import GroundTruth, unsharp
@@ -111,6 +112,10 @@ def test_the_imported_model_computes_what_was_trained(demo):
 def test_timesteps_beyond_the_schedule_of_the_base_are_refused(demo):
     with pytest.raises(RecipeError, match=f"vsd.high.*{TIMESTEPS}"):
         build_stage(prepare_demo(demo, (*SHORT, "vsd.high=980")).with_vsd.recipe, CPU)
+
+
+def test_a_loss_that_never_started_has_an_empty_chart():
+    assert draw_chart("VSD", {"with VSD": {}}) != draw_chart("VSD", {"with VSD": {1: 1.0, 2: 0.5}})
 
 
 def test_the_control_finds_the_mask_that_undoes_a_blur():

@@ -66,6 +66,7 @@ def draw_chart(title: str, curves: dict[str, Curve]) -> Image.Image:
     y_scale = (bottom - top) / highest
     for index, (label, curve) in enumerate(curves.items()):
         points = [(left + step * x_scale, bottom - loss * y_scale) for step, loss in sorted(curve.items())]
-        pen.line(points, COLOURS[index], width=2)
+        if points:  # a loss that never started has none
+            pen.line(points, COLOURS[index], width=2)
         pen.text((left + 110 * index, bottom + 6), label, COLOURS[index], font_size=14)
     return chart
