@@ -64,9 +64,9 @@ RULES = {
         "tests/image_core/test_cascade_share.py::test_a_video_gets_more_of_the_generator_the_softer_it_is",
     ),
     "texture": Rule(
-        ["image_core.upscalers.faint_texture.find_texture", "image_core.upscalers.chained.find_texture"],
+        ["image_core.upscalers.chained.find_texture"],
         lambda _own, _small, luma, _denoise: np.zeros_like(luma),
-        "tests/image_core/test_faint_texture.py::test_faint_texture_comes_back_unless_the_source_is_noisy",
+        "tests/image_core/test_faint_texture.py::test_a_chain_puts_it_where_the_source_had_it",
     ),
     "text-and-faces": Rule(
         ["image_core.upscalers.one_step.find_fragile_detail"],
