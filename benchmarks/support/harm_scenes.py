@@ -14,6 +14,7 @@ from PIL import Image, ImageDraw, ImageFont
 
 from benchmarks.support.calibration_clips import filtered
 from benchmarks.support.encoded_clips import CLIPS, decoded, scaled
+from tests.guards.material import PORTABLE
 from train.data.shots.compression import Yuv420
 
 WIDTH, HEIGHT, FRAMES = 640, 384, 40
@@ -230,7 +231,7 @@ def compose_scene(material: Sequence[Path], kind: str, seed: int, scale: int) ->
 
 def write_source(scene: Scene, path: Path) -> None:
     # with AVX-512, x264 otherwise encodes differently in each run
-    options = {"crf": str(scene.crf), "threads": "1", "x264-params": "cpu-independent=1"}
+    options = {"crf": str(scene.crf), "threads": "1", **PORTABLE}
     with av.open(str(path), "w") as container:
         stream = container.add_stream("libx264", 25, options=options)
         stream.height = scene.source.shape[1] * 2 // 3
