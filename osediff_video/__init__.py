@@ -164,7 +164,7 @@ _MODULES = {
     "Summary": "osediff_video.workflow.summary",
     "Task": "osediff_video.workflow.batch.task",
     "UpscaleOptions": "image_core.options",
-    "Upscaler": "image_core.compat.constructor",
+    "Upscaler": "image_core.upscalers.interface",
     "VideoOptions": "osediff_video.options",
     "VideoPlan": "osediff_video.plan",
     "browser_clip": "osediff_video.workflow.playable",
@@ -211,9 +211,3 @@ def __getattr__(name: str) -> Any:
 def __dir__() -> list[str]:
     """List the names of the module, including public ones that are not imported yet."""
     return sorted({*globals(), *__all__})
-
-
-import_module("image_core")  # makes the former module paths importable
-# the first import of a module binds its name here: later, the former module would hide the function `upscale`
-import_module("osediff_video.upscale")
-globals().pop("upscale", None)

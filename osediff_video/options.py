@@ -4,7 +4,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal, get_args
 
-from image_core.compat.former import deprecated_names
 from image_core.option_spec import OptionSpec, specs_of
 from image_core.options import UpscaleOptions
 from osediff_video.encoding import Encoding
@@ -53,9 +52,3 @@ def list_stage_options(*settings: UpscaleOptions | VideoOptions) -> list[OptionS
     """Return the options that turn on a stage in these settings."""
     values = {name: value for one in settings for name, value in vars(one).items()}
     return [spec for spec in STAGE_OPTIONS if values.get(spec.name)]
-
-
-if not TYPE_CHECKING:  # which would accept any name
-    __getattr__ = deprecated_names(
-        __name__, {"FilmOptions": f"{__name__}:VideoOptions"}, "is of version 0.1.0; use VideoOptions"
-    )

@@ -22,8 +22,7 @@ from image_core.option_spec import (
     option,
 )
 from image_core.options import MAX_DRAWS, Draws
-from osediff_video.compat.deinterlace import ALIASES, AS_BEGUN, FORMER_AUTO
-from osediff_video.compat.names import accepts_positions_of_0_3_0
+from osediff_video.migrations.deinterlace import ALIASES, AS_BEGUN, FORMER_AUTO
 from osediff_video.parsing import (
     AUTO_CROP,
     AUTO_SIZE,
@@ -50,7 +49,6 @@ WRITE_MAPS = ("upscale", "plan")
 """Commands that have the flags of some options."""
 
 
-@accepts_positions_of_0_3_0
 @documented
 @dataclass(frozen=True)
 class VideoOptions:
@@ -60,7 +58,6 @@ class VideoOptions:
         upgrade changes that preset.
     """
 
-    # New fields go last: programs may pass these by position.
     # fmt: off
     size: Converted[str | None, int] = option(
         None, help="Output resolution, instead of --scale: auto (SD and 720p to 1080p, 1080p to 4K), 1080p, 4k, "

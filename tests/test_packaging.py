@@ -32,7 +32,6 @@ def wheel(tmp_path_factory):
 def sources():
     """Return what a wheel must hold: every file of the packages."""
     files = (path.relative_to(ROOT) for package in PACKAGES for path in (ROOT / package).rglob("*") if path.is_file())
-    files = [Path("page.py"), *files]
     return {path.as_posix() for path in files if not any(part.startswith((".", "__pycache__")) for part in path.parts)}
 
 

@@ -5,7 +5,6 @@ import shutil
 import subprocess
 import sys
 import tomllib
-from importlib import import_module
 from pathlib import Path
 
 import click
@@ -16,19 +15,17 @@ from PIL import Image
 from cli.main import cli
 from cli.web_ui.memory import Memory
 from cli.web_ui.queue import read_entry
-from image_core.compat.former_modules import FORMER_MODULES
 from image_core.models.catalogue import ALIASES, find_model
-from osediff_video import MADE_EARLIER, Damage, VideoOptions, read_preset
+from osediff_video import MADE_EARLIER, Damage, read_preset
 from osediff_video.resolve.job import resolve_job
 from osediff_video.workflow.restore.settings import Settings
 from tests.releases.list_offers import NOT_REPORTED, commands, positions, public_names, recipe_words, reported
 from tests.releases.write_finished import COMMANDS
-from tests.releases.write_queue import routes
 from tests.support.every_kind import KIND_NAMES, models  # noqa: F401
 from tests.support.media_files import sample_image, write_video
-from tests.support.tiny_lite import write_plain
-from train.config import DataConfig, Recipe
-from train.recipe import build
+from train.settings.data import DataConfig
+from train.settings.read import build
+from train.settings.recipe import Recipe
 
 ROOT = Path(__file__).parents[1]
 RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0")
@@ -87,31 +84,6 @@ def test_arguments_keep_their_positions(offers):
         assert name == "VideoOptions" or now[name][: len(before)] == before, name  # it has two orders, see below
 
 
-@pytest.mark.parametrize(
-    "changed",
-    [
-        {},
-        {"fuse": False},
-        {"shots": "shots.toml"},
-        {"uncertainty": "maps", "draws": 3, "seed": 5},
-        {"fuse": True, "shots": "shots.toml", "uncertainty": "maps", "record": False, "allow_damaged": True},
-        {"cuts": "off", "strict": True, "allow_damaged": True},
-    ],
-)
-def test_video_options_take_the_positions_of_every_release(offers, changed):
-    names = offers.get("positions", {}).get("VideoOptions", [])
-    wanted = VideoOptions(**{name: value for name, value in changed.items() if name in names})
-    values = [getattr(wanted, name) for name in names]
-    for count in range(len(names)):
-        assert VideoOptions(*values[: count + 1], **dict(list(zip(names, values, strict=True))[count + 1 :])) == wanted
-
-
-@pytest.mark.parametrize("release", WITH_QUEUE)
-def test_the_web_ui_keeps_its_routes(release):
-    pytest.importorskip("starlette")
-    assert set(json.loads((ROOT / "tests/releases" / release / "routes.json").read_text())) <= set(routes())
-
-
 @pytest.mark.parametrize("release", WITH_QUEUE)
 def test_a_stored_queue_opens_with_all_that_was_asked(release):
     files = sorted((ROOT / "tests/releases" / release / "queue").iterdir())
@@ -151,103 +123,6 @@ def test_the_version_is_not_that_of_a_release():
 def test_the_package_runs_as_a_module():
     done = subprocess.run([sys.executable, "-m", "osediff_video", "--help"], capture_output=True, text=True, check=True)
     assert "osediff-video" in done.stdout and "upscale" in done.stdout
-
-
-PROGRAM = """
-from pathlib import Path
-import torch, osediff_video
-from image_core.catalogue import find_model, load_upscaler
-from image_core.options import UpscaleOptions
-from osediff_video.encoding import Encoding
-from osediff_video.options import FilmOptions
-from osediff_video.upscale import upscale_video
-up = load_upscaler(find_model("lite"), UpscaleOptions(scale=2), device=torch.device("cpu"), dtype=torch.float32)
-print(upscale_video(Path("in.mkv"), Path("out.mkv"), up, Encoding(), FilmOptions()).frames)
-print(osediff_video.upscale("in.mkv", "again.mkv", model=up).frames)
-"""
-
-
-@pytest.mark.integration
-def test_a_program_for_0_1_0_runs(tmp_path, monkeypatch, capsys):
-    write_video(tmp_path / "in.mkv", [512 * number for number in range(3)], size=(16, 16))
-    monkeypatch.chdir(tmp_path)
-    with pytest.warns(DeprecationWarning) as warned:
-        exec(PROGRAM, {"__name__": "program"})
-    assert capsys.readouterr().out.split() == ["3", "3"]
-    assert sum("0.1.0" in str(warning.message) for warning in warned) >= 3
-
-
-MODEL_OF_0_3_0 = """
-import numpy as np, torch
-from image_core.device.attempts import Attempts
-from image_core.device.memory import Workload
-from image_core.device.workers import Crew
-from image_core.drafts import AnyImage, Draft
-from image_core.options import UpscaleOptions
-from image_core.compat.constructor import Upscaler
-from osediff_video import load_upscaler, upscale
-
-class Nearest(Upscaler):
-    identity = former_identity = "nearest"
-    does_without_unet, parts = False, ()
-
-    def __init__(self):
-        Attempts.__init__(self, torch.device("cpu"), UpscaleOptions(2), bytes_per_pixel=1)
-
-    def crew_for(self, height, width, threads=None):
-        return Crew(1, 1)
-
-    def workload_for(self, height, width):
-        return Workload(1, None)
-
-    def draft_batch(self, images, size, tones, revisable, embeddings, load, starts=None, check=None):
-        return [Draft(image.repeat(2, 0).repeat(2, 1)) for image in images]
-
-assert upscale("in.mkv", "out.mkv", model=Nearest()).frames == 3
-lite, image = load_upscaler("lite", UpscaleOptions(2), device="cpu"), np.full((16, 16, 3), 99, np.uint8)
-built = Upscaler(lite.generator, lite.embedding, lite.options, bytes_per_pixel=600, former_identity="lite")
-assert isinstance(built, Upscaler) and isinstance(lite, Upscaler) and not isinstance(lite, Nearest)
-assert np.array_equal(built([image])[0], load_upscaler("generator", lite.options, device="cpu")([image])[0])
-"""
-
-
-@pytest.mark.integration
-def test_a_model_written_for_0_3_0_runs(tmp_path, monkeypatch):
-    write_video(tmp_path / "in.mkv", [512 * number for number in range(3)], size=(16, 16))
-    monkeypatch.chdir(tmp_path)
-    write_plain(tmp_path / "generator")  # what the program builds: lite without its first stage
-    exec(MODEL_OF_0_3_0, {"__name__": "program"})
-    assert (tmp_path / "out.mkv").is_file()
-
-
-@pytest.mark.integration
-@pytest.mark.filterwarnings("ignore::DeprecationWarning")
-@pytest.mark.parametrize("name", FORMER_MODULES)
-def test_a_former_module_has_the_names_of_its_successors(name):
-    former = import_module(name)
-    for word in FORMER_MODULES[name].split():
-        old, _, new = word.partition("=")
-        names = [old] if new else [one for one in vars(import_module(word)) if not one.startswith("_")]
-        assert all(hasattr(former, one) for one in names)
-    assert not hasattr(former, "no_such_name")
-
-
-def test_the_released_example_of_a_space_finds_its_server():
-    pytest.importorskip("uvicorn")
-    from page.serve import serve as former
-
-    from cli.web_ui.serve import serve
-
-    assert former is serve
-
-
-def test_the_former_package_of_the_web_ui_keeps_its_modules_and_names():
-    """page.json lists the functions, classes and constants that each module defined."""
-    pytest.importorskip("starlette")
-    for name, defined in json.loads((ROOT / "tests/releases/0.6.0/page.json").read_text()).items():
-        module = import_module(name)
-        assert not [one for one in defined.split() if not hasattr(module, one)], name
-    assert import_module("page.queue").read_entry is read_entry
 
 
 COMMANDS_OF_MODELS = {

@@ -116,7 +116,7 @@ VIDEO_LAYERS = [
     "warmup fields metadata placing",
     "images",
     "media",
-    "compat",
+    "migrations",
     "video_options",
     "options",
     "shots metrics planes",
@@ -139,12 +139,6 @@ VIDEO_LAYERS = [
 ]
 """The modules and folders of osediff_video from the bottom up. Each imports only from the layers below its own."""
 
-COMPAT_DOORS = """
-video_options job/begin job/finished job/folder job/manifest job/record sources/comparison
-sources/interlacing workflow/image_settings
-"""
-"""Where arguments, stored jobs and results of earlier releases come in."""
-
 
 def imported_modules(path):
     return {node.module for node in ast.walk(parsed(path)) if isinstance(node, ast.ImportFrom)}
@@ -152,7 +146,7 @@ def imported_modules(path):
 
 CORE_LAYERS = [
     "activity arguments callbacks errors remarks option_spec needs options capabilities images color storage kinds "
-    "controls objections step compat.former compat.bundles",
+    "controls objections step migrations.bundles",
     "device bundle architecture autoencoder generator pisa_sr unets lora perceptual models.identity",
     "kernel prompts seedvr2",
     "local_strength compact.doubler compact.shape compact.patches compact.estimator compact.weights engines.interface",
@@ -160,7 +154,7 @@ CORE_LAYERS = [
     "models community",
     "engines",
     "upscalers compact.upscaler compact.images",
-    "compat pipeline pipeline_images __init__",
+    "migrations pipeline pipeline_images __init__",
 ]
 """The folders of image_core from the bottom up, and the files that lie below their folder."""
 
@@ -186,16 +180,6 @@ def test_no_import_points_up_in_osediff_video():
         imported = {f"{m}.__init__".split(".")[1] for m in imported_modules(path) if m.startswith("osediff_video")}
         upwards = {name for name in imported - {own} if layer[name] >= layer[own]}
         assert not upwards, f"{path.relative_to(ROOT)} imports {upwards}"
-
-
-def test_the_compat_package_of_osediff_video_is_imported_only_at_its_doors():
-    users = {
-        path.relative_to(ROOT).with_suffix("").as_posix()
-        for package in PACKAGES
-        for path in sources(package)
-        if "compat" not in path.parts and any(m.startswith("osediff_video.compat") for m in imported_modules(path))
-    }
-    assert users == {f"osediff_video/{name}" for name in COMPAT_DOORS.split()}
 
 
 FLOORS = {
@@ -257,7 +241,6 @@ def reached_from(path):
 
 def test_modules_import_each_other_in_no_circle():
     arrows = {name: reached_from(path) - {name} for name, path in MODULES.items()}
-    arrows["image_core.compat.former_modules"] = set()  # a table of names
     loaders = {kind.module for kind in KINDS.values()}  # kinds.py only lists them
     arrows["image_core.kinds"] -= loaders
     arrows["image_core.upscalers.load"] |= loaders

@@ -7,8 +7,8 @@ from typing import Any
 
 from image_core.bundle import EMBEDDED, Bundle
 from image_core.errors import RecipeError
-from train.compat.runs import is_older_run
 from train.data.files import find_sources
+from train.migrations.runs import is_older_run
 from train.prompts import with_negative_prompt
 from train.settings.data import DataConfig
 from train.settings.read import SHIPPED, build

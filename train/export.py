@@ -15,9 +15,9 @@ from image_core.bundle import COMPACT_FILES, Bundle, BundleConfig, inherit_descr
 from image_core.compact.export import write_compact
 from image_core.compact.network import CompactNetwork
 from image_core.compact.weights import RESTORATION
-from image_core.compat.bundles import describe_by_name
 from image_core.errors import OseDiffError, OutputError, RecipeError
 from image_core.kinds import CASCADE, CONTROLS, LITE
+from image_core.migrations.bundles import describe_by_name
 from image_core.models.catalogue import find_model
 from image_core.models.official import import_official
 from image_core.models.official_layout import OfficialWeights, write_official

@@ -13,7 +13,6 @@ from torch.distributed.tensor import DTensor
 
 from osediff_video.job.awake import staying_awake
 from train.batch import Batch
-from train.compat.runs import describe_update
 from train.data.identity import identify_data
 from train.data.material import held_out_samples, open_material
 from train.data.samples import explaining_killed_workers, training_batches
@@ -22,6 +21,7 @@ from train.divergence import DivergedError as DivergedError  # importable from h
 from train.divergence import SkippedSteps
 from train.interrupts import TrainingInterrupted, deferring_signals
 from train.item_random import ItemRandom
+from train.migrations.runs import describe_update
 from train.preflight import check_weights, describe_data, find_scale
 from train.progress import Journal, ReportActivity, ReportStep, TrainingProgress
 from train.prompts import TrainingPrompts, check_same_prompts, choose_prompts, with_negative_prompt

@@ -15,8 +15,8 @@ from torch.distributed.checkpoint.state_dict import StateDictOptions, get_state_
 
 from image_core.errors import OutputError, RecipeError
 from image_core.storage.files import replacing
-from train.compat.runs import is_older_run, list_updated_keys
 from train.data.identity import identify_data
+from train.migrations.runs import is_older_run, list_updated_keys
 from train.muon import Muon
 from train.settings.data import DataConfig
 from train.settings.loop import LoopConfig

@@ -5,8 +5,8 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from image_core.compat.bundles import infer_kind
 from image_core.kinds import CONTROLS, KINDS
+from image_core.migrations.bundles import infer_kind
 from image_core.options import MAX_SCALE, MIN_SCALE, UpscaleOptions
 from image_core.step import EPSILON, RESIDUAL
 from image_core.storage.json_rules import ANY_OBJECT, FLAG, Rule, list_of, number, one_of, table_of, text, whole

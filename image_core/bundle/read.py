@@ -18,9 +18,9 @@ from image_core.bundle.description import (
     BundleConfig,
     networks_in,
 )
-from image_core.compat.bundles import describe_by_name, infer_kind
 from image_core.errors import CheckpointError
 from image_core.kinds import KINDS, LITE, Kind
+from image_core.migrations.bundles import describe_by_name, infer_kind
 from image_core.options import OWN_DECODER
 from image_core.storage.files import sha256
 from image_core.storage.json_file import read_object

@@ -6,7 +6,7 @@ from pathlib import PurePosixPath
 
 from image_core.bundle import LIGHT_UNET, Bundle
 from image_core.bundle.description import BASE_CONV_IN
-from image_core.compat.bundles import with_first_estimator
+from image_core.migrations.bundles import with_first_estimator
 from image_core.options import INT8_FILE
 from image_core.step import EPSILON
 

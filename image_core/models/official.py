@@ -11,9 +11,9 @@ from torch import Tensor, nn
 
 from image_core.bundle import TAGGER_FILES, Bundle, BundleConfig, new_bundle, save_config, write_config
 from image_core.bundle.description import BASE_CONV_IN
-from image_core.compat.bundles import is_named_for_faces
 from image_core.errors import CheckpointError, OutputError
 from image_core.lora import merge_lora, merged
+from image_core.migrations.bundles import is_named_for_faces
 from image_core.models.adapters import fold as fold  # importable from here, as in earlier releases
 from image_core.models.base import BaseFacts, check_base, find_weights, load_vae, open_unet
 from image_core.models.base_formats import open_base

@@ -5,13 +5,13 @@ from pathlib import Path
 from typing import Any
 
 from image_core.storage.sealed import read_sealed
-from osediff_video.compat.deinterlace import read_decision, translate_auto
-from osediff_video.compat.first_release import read_manifest
 from osediff_video.job.finished import Finished, find_finished
 from osediff_video.job.folder import MANIFEST
 from osediff_video.job.other_container import resumable_folder
 from osediff_video.media.probe import probe
 from osediff_video.media.writing.encoder_check import check_memory
+from osediff_video.migrations.deinterlace import read_decision, translate_auto
+from osediff_video.migrations.first_release import read_manifest
 from osediff_video.options import Order
 from osediff_video.parsing import AUTO_ASPECT
 from osediff_video.plan import VideoPlan, plan_video

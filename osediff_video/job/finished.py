@@ -14,11 +14,11 @@ import platformdirs
 
 from image_core.errors import OseDiffError
 from image_core.storage.sealed import read_sealed, write_sealed
-from osediff_video.compat.settings import former_fingerprints
 from osediff_video.job.attributes import attach_record, read_attached
 from osediff_video.job.identity import Identity, compute_signature, is_unchanged, stamp_of
 from osediff_video.job.manifest import BEFORE_IT_EXISTED, Manifest, extract_weights
 from osediff_video.media.probe import probe
+from osediff_video.migrations.settings import former_fingerprints
 from osediff_video.plan import VideoPlan
 
 MOST_RECORDS = 10_000  # two for each result

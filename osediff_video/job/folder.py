@@ -15,7 +15,6 @@ from typing import Self
 from image_core.activity import doing
 from image_core.arguments import check_arguments
 from image_core.errors import MediaError, OseDiffError, OtherJobError, OutputError
-from osediff_video.compat.first_release import carry_over
 from osediff_video.job.first_pass import FirstPass, read_first_pass, remove_first_pass
 from osediff_video.job.identity import Identity, identify, identify_beside, is_unchanged
 from osediff_video.job.locks import LOCK, Hold, RangeOfJob, WholeJob
@@ -24,6 +23,7 @@ from osediff_video.job.ownership import OUR_NAME, claim_folder, remove_folder
 from osediff_video.job.record import Record, read_record, write_record
 from osediff_video.job.replaced_frames import forget_damaged_frame, has_same_start, record_damaged_frame
 from osediff_video.media.writing.segment import Segment, load_segment, load_segments
+from osediff_video.migrations.first_release import carry_over
 from osediff_video.sources.folder import DamagedFrameError
 from osediff_video.suffixes import job_folder
 

@@ -9,16 +9,16 @@ from itertools import filterfalse
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from image_core.compat.jobs import former_identity, replaces, without_openvino
 from image_core.errors import OutputError
+from image_core.migrations.jobs import former_identity, replaces, without_openvino
 from image_core.options import UpscaleOptions
 from image_core.storage.files import sha256
-from osediff_video.compat.deinterlace import RECORDED
-from osediff_video.compat.presets import RELEASED_PRESETS
-from osediff_video.compat.settings import OPTIONS_IN_0_2_0
 from osediff_video.encoding import Encoding
 from osediff_video.job.encoder_pace import encoder_for_device
 from osediff_video.job.preset import bundled_preset
+from osediff_video.migrations.deinterlace import RECORDED
+from osediff_video.migrations.presets import RELEASED_PRESETS
+from osediff_video.migrations.settings import OPTIONS_IN_0_2_0
 from osediff_video.options import VideoOptions, option_specs
 from osediff_video.plan import VideoPlan
 from osediff_video.shots.overrides import choose_detail_every, is_multi_frame

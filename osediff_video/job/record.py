@@ -7,10 +7,10 @@ from pathlib import Path
 
 from image_core.errors import OutputError
 from image_core.storage.sealed import read_sealed, write_sealed
-from osediff_video.compat.first_release import is_same_source, read_manifest
-from osediff_video.compat.settings import PROGRAMS, guess_defaulted
 from osediff_video.job.identity import Identity, files_of, identify
 from osediff_video.job.manifest import ASKED, DEFAULTS, Manifest
+from osediff_video.migrations.first_release import is_same_source, read_manifest
+from osediff_video.migrations.settings import PROGRAMS, guess_defaulted
 
 JOB_FORMAT = 4
 

@@ -9,10 +9,10 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
-from image_core.compat.jobs import find_former_model
 from image_core.device.memory import Workload
 from image_core.kernel.choice import NO_KERNEL
 from image_core.kinds import CONTROLS
+from image_core.migrations.jobs import find_former_model
 from image_core.models.choice import is_partner
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed

@@ -13,8 +13,8 @@ import numpy as np
 
 from image_core.errors import MediaError
 from image_core.images import to_eight_bit
-from osediff_video.compat.deinterlace import FORMER_AUTO
 from osediff_video.images.conversion import convert_picture
+from osediff_video.migrations.deinterlace import FORMER_AUTO
 from osediff_video.options import Layout, VideoOptions
 from osediff_video.sources.background import find_background
 from osediff_video.sources.open import open_source

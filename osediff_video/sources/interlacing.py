@@ -4,9 +4,9 @@ from collections import Counter
 from dataclasses import replace
 from functools import lru_cache
 
-from osediff_video.compat.deinterlace import ALIASES, FORMER_AUTO
 from osediff_video.media.deinterlace import Deinterlacer
 from osediff_video.media.reading.fields import ENOUGH, Fields, find_fields
+from osediff_video.migrations.deinterlace import ALIASES, FORMER_AUTO
 from osediff_video.options import VideoOptions
 from osediff_video.suffixes import PIPE
 from osediff_video.types import Remark, VideoInfo

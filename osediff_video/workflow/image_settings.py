@@ -6,12 +6,12 @@ from dataclasses import asdict, replace
 from typing import TYPE_CHECKING, cast
 
 from image_core.bundle import read_bundle
-from image_core.compat.jobs import SHIPPED, find_former_model
+from image_core.migrations.jobs import SHIPPED, find_former_model
 from image_core.models.catalogue import EMBEDDED, find_model
 from image_core.models.identity import weights_digest
 from image_core.options import UpscaleOptions, with_defaults
 from image_core.upscalers.auto import AutoUpscaler
-from osediff_video.compat.made_images import former_hashes
+from osediff_video.migrations.made_images import former_hashes
 from osediff_video.resolve.presets import read_preset
 
 if TYPE_CHECKING:

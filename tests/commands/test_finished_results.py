@@ -10,11 +10,11 @@ from image_core.errors import OutputError
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video import Encoding, VideoOptions, load_upscaler, missing_segments, read_preset, run
-from osediff_video.compat.presets import RELEASED_PRESETS
-from osediff_video.compat.settings import fingerprint
 from osediff_video.farm.planning import plan_job
 from osediff_video.job.finished import record_file
 from osediff_video.job.manifest import BEFORE_IT_EXISTED
+from osediff_video.migrations.presets import RELEASED_PRESETS
+from osediff_video.migrations.settings import fingerprint
 from osediff_video.options import Order
 from osediff_video.resolve import presets
 from osediff_video.workflow.image_settings import settings_of

@@ -10,8 +10,8 @@ from safetensors.numpy import load_file, save_file
 
 from image_core.bundle import SINCE_0_5_0, Bundle, inherit_description, read_bundle, write_config
 from image_core.compact.weights import ESTIMATOR_FILE, read_estimator
-from image_core.compat.bundles import BUNDLED_ESTIMATORS
 from image_core.errors import CheckpointError
+from image_core.migrations.bundles import BUNDLED_ESTIMATORS
 from image_core.models.catalogue import EMBEDDED, find_model
 from image_core.models.identity import weights_digest
 from image_core.models.mixing import mix_models

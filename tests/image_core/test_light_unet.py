@@ -9,8 +9,8 @@ import pytest
 import torch
 
 from image_core.bundle import LIGHT_UNET, read_bundle, write_config
-from image_core.compat.jobs import RELEASED, former_digest
 from image_core.errors import CheckpointError
+from image_core.migrations.jobs import RELEASED, former_digest
 from image_core.models.catalogue import find_model
 from image_core.models.identity import weights_digest
 from image_core.models.load_generator import load_generator

@@ -12,10 +12,10 @@ from click.testing import CliRunner
 from PIL import Image, ImageDraw, ImageFont
 
 from cli.main import cli
-from osediff_video.compat.deinterlace import FORMER_AUTO
 from osediff_video.encoding import Encoding
 from osediff_video.media.file_tags import timecode_at
 from osediff_video.media.reading.fields import Fields
+from osediff_video.migrations.deinterlace import FORMER_AUTO
 from osediff_video.options import VideoOptions
 from osediff_video.sources.interlacing import as_found
 from osediff_video.sources.open import open_source

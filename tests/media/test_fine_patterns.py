@@ -8,11 +8,11 @@ import numpy as np
 import pytest
 
 from image_core.storage.sealed import read_sealed, write_sealed
-from osediff_video.compat.deinterlace import AS_BEGUN
 from osediff_video.encoding import Encoding
 from osediff_video.farm.joining import assemble_job
 from osediff_video.farm.planning import plan_job
 from osediff_video.farm.segment_range import make_range
+from osediff_video.migrations.deinterlace import AS_BEGUN
 from osediff_video.options import Order, VideoOptions
 from osediff_video.sources.open import open_source
 from tests.media.test_fields import images_of

@@ -96,7 +96,7 @@ def offers() -> dict[str, Any]:
     import click
 
     from cli.main import cli
-    from train.config import Recipe
+    from train.settings.recipe import Recipe
 
     return {
         "commands": dict(commands(cli, click.Context(cli))),

@@ -2,7 +2,7 @@
 
     git worktree add --detach OLD v0.6.0 && cd OLD && python HERE/write_extension_jobs.py HERE/0.6.0
 
-The stage and the two model kinds are written as docs/adding.md of 0.6.0 describes them. Do not update their imports.
+The stage and the two model kinds are written as docs/adding.md describes them.
 """
 
 import contextlib
@@ -25,7 +25,7 @@ from image_core.models.identity import weights_digest
 from image_core.models.write_bundle import write_prompts
 from image_core.prompts.embedding import Prompts
 from image_core.unets.conv import ConvUNet, ConvUNetConfig
-from image_core.upscalers.direct import upscale_directly
+from image_core.upscalers.image_network import upscale_directly
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.one_step import OneStepUpscaler
 from osediff_video import Progress, Result, Stage, VideoOptions, upscale

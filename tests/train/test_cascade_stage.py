@@ -15,7 +15,6 @@ from image_core.images import resize_bicubic
 from tests.support.tiny_compact import pan
 from tests.support.train_recipes import ROOT, tiny_plain_cascade
 from train.batch import Batch
-from train.compat.runs import describe_update
 from train.data.shots.doubled import DoubledPool
 from train.data.shots.doubled_samples import STILLS_PER_SHOT, DoubledSamples, sharpen_edges
 from train.item_random import ItemRandom
@@ -24,6 +23,7 @@ from train.losses.mesh import measure_mesh
 from train.losses.pixel import ERROR_FLOOR, error_on_flat
 from train.losses.projected import FrozenFeatures
 from train.losses.warp import warp_tensor
+from train.migrations.runs import describe_update
 from train.muon import Muon
 from train.settings.read import load_recipe
 from train.stage import build_stage

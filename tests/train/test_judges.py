@@ -7,10 +7,10 @@ from torch.nn import functional as F
 from tests.support.train_recipes import tiny
 from train import stage as stages
 from train.batch import Batch
-from train.compat.losses import relative_errors
 from train.item_random import ItemRandom
 from train.losses import vsd
 from train.losses.pixel import charbonnier
+from train.migrations.losses import relative_errors
 from train.schedule import alpha_bars
 from train.settings.losses import LossConfig
 from train.stage import build_stage

@@ -11,9 +11,9 @@ from tests.releases.write_runs import RUNS
 from tests.support.train_recipes import tiny, write_images
 from tests.support.training_runs import quiet
 from train.card import provenance
-from train.compat.recipes import RENAMED, RETIRED
 from train.data.material import open_material
 from train.loop import run
+from train.migrations.recipes import RENAMED, RETIRED
 from train.runs import plan_runs
 from train.settings.losses import NEGATIVE_PROMPT
 from train.settings.read import load_recipe

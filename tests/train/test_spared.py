@@ -7,8 +7,8 @@ import torch
 
 from image_core.errors import RecipeError
 from image_core.images import resize_bicubic, to_tensor
-from train.compat.losses import judged, relative_errors
 from train.data.damage import jpeg
+from train.migrations.losses import judged, relative_errors
 from train.settings.losses import LossConfig
 
 

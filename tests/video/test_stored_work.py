@@ -15,8 +15,6 @@ from image_core.models.identity import weights_digest
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video import missing_segments, upscale
-from osediff_video.compat.deinterlace import FORMER_AUTO
-from osediff_video.compat.settings import fingerprint, former_fingerprints
 from osediff_video.encoding import Encoding
 from osediff_video.farm.planning import plan_job
 from osediff_video.job import manifest
@@ -25,6 +23,8 @@ from osediff_video.job.identity import stamp_of
 from osediff_video.job.order import order_from, order_values
 from osediff_video.job.resume import resumed_backend
 from osediff_video.media.writing.encoder import EncoderPlan
+from osediff_video.migrations.deinterlace import FORMER_AUTO
+from osediff_video.migrations.settings import fingerprint, former_fingerprints
 from osediff_video.options import Order, VideoOptions
 from osediff_video.run import build_pipeline, upscale_video
 from tests.support.media_files import read, write_video

@@ -13,13 +13,13 @@ from image_core.errors import OutputError
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed, write_sealed
 from image_core.upscalers.interface import Request
-from osediff_video.compat.settings import OPTIONS_IN_0_2_0
 from osediff_video.flow.matching import match_frames, smooth_planes
 from osediff_video.flow.raft import UPDATES, Raft
 from osediff_video.job.folder import Job, job_folder
 from osediff_video.job.identity import identify, is_unchanged
 from osediff_video.job.manifest import UNDECISIVE, Manifest, build_manifest
 from osediff_video.media.writing.encoder import EncoderPlan
+from osediff_video.migrations.settings import OPTIONS_IN_0_2_0
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import plan_video
 from osediff_video.shots.prompts import ScenePrompts, ShotPrompt

@@ -6,8 +6,8 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from image_core.bundle import Bundle, read_bundle
-from image_core.compat.jobs import replaced_digests
 from image_core.errors import OseDiffError, OutputError
+from image_core.migrations.jobs import replaced_digests
 from image_core.models.identity import weights_digest
 from image_core.storage.files import write_whole
 from train.data.files import list_visible

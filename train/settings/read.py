@@ -10,7 +10,7 @@ from typing import Any, Literal, TypeVar
 
 from image_core.errors import RecipeError
 from image_core.storage.text import parse_toml, read_text
-from train.compat.recipes import RENAMED, RETIRED, drop_newer_mixture, retired_recipe
+from train.migrations.recipes import RENAMED, RETIRED, drop_newer_mixture, retired_recipe
 from train.settings.data import DataConfig
 from train.settings.placeholders import drop_placeholders
 from train.settings.recipe import Recipe

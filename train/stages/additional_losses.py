@@ -3,10 +3,10 @@
 from torch import Tensor
 
 from train.batch import Batch
-from train.compat.losses import compute_retired_losses
 from train.losses.artifacts import beads, block_grid, regular_pattern, stipple
 from train.losses.contours import crookedness
 from train.losses.warp import warp_consistency
+from train.migrations.losses import compute_retired_losses
 from train.settings.losses import LossConfig
 
 

@@ -7,8 +7,8 @@ import re
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
-from image_core.compat.jobs import predecessors
-from osediff_video.compat.deinterlace import FORMER_ANIMATION
+from image_core.migrations.jobs import predecessors
+from osediff_video.migrations.deinterlace import FORMER_ANIMATION
 
 PROGRAMS = {1: "0.1.0", 3: "0.2.0"}
 """The releases that wrote the job formats without a version and without a list of defaulted settings."""

@@ -5,8 +5,8 @@ import json
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from image_core.compat.jobs import SHIPPED
-from osediff_video.compat.presets import RELEASED_PRESETS
+from image_core.migrations.jobs import SHIPPED
+from osediff_video.migrations.presets import RELEASED_PRESETS
 
 FORMER_OPTIONS: dict[str, Any] = {
     "scale": 4.0, "prompt": None, "color_fix": "auto", "negative_prompt": None, "guidance": 1.0, "strength": 1.0,
