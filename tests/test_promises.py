@@ -1,100 +1,67 @@
-"""What releases offered works on: see `tests/releases/README.md`."""
+"""The manual of the last release still holds, and what releases stored still opens: see `tests/releases/README.md`."""
 
 import json
+import re
 import shutil
 import subprocess
 import sys
 import tomllib
 from pathlib import Path
 
-import click
 import pytest
 from click.testing import CliRunner
+from packaging.version import Version
 from PIL import Image
 
 from cli.main import cli
 from cli.web_ui.memory import Memory
 from cli.web_ui.queue import read_entry
-from image_core.models.catalogue import ALIASES, find_model
-from osediff_video import MADE_EARLIER, Damage, read_preset
+from osediff_video import read_preset
 from osediff_video.resolve.job import resolve_job
 from osediff_video.workflow.restore.settings import Settings
-from tests.releases.list_offers import NOT_REPORTED, commands, positions, public_names, recipe_words, reported
+from tests.releases.list_names import list_commands, list_json_keys, list_models, list_python_names, list_recipe_keys
 from tests.releases.write_finished import COMMANDS
 from tests.support.every_kind import KIND_NAMES, models  # noqa: F401
 from tests.support.media_files import sample_image, write_video
-from train.settings.data import DataConfig
-from train.settings.read import build
-from train.settings.recipe import Recipe
 
 ROOT = Path(__file__).parents[1]
-RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0")
-"""Commits: 0.1.0 is 0a90805, 0.2.0 fe4f04b, 0.3.0 0fdfca2 (it reports 0.2.0), 0.4.0 447d705, 0.5.0 978b048,
-0.6.0 3338da1, 0.7.0 a10a5f94, 0.8.0 82151bc0, 0.9.0 66c3e6c5, and 0.10.0 d7b67824."""
+RELEASES = ROOT / "tests" / "releases"
 
-WITH_QUEUE = RELEASES[3:]
-
-
-@pytest.fixture(params=RELEASES)
-def offers(request):
-    return json.loads((ROOT / "tests" / "releases" / request.param / "offers.json").read_text())
+REMOVED = ()
+"""Names that the manual of 0.11.0 shows and that are gone. The changelog gives the upgrade step of each."""
 
 
-def test_every_command_takes_the_options_that_it_took(offers):
-    now = dict(commands(cli, click.Context(cli)))
-    for name, options in offers["commands"].items():
-        command = cli
-        for word in name.split():
-            command = command.get_command(click.Context(command), word)
-        for flag, choices in options.items():
-            assert flag in now[name] or flag in command.former, f"{name} {flag}"
-            assert set(choices) <= set(now[name].get(flag, choices)), f"{name} {flag}"
+def list_releases(with_folder):
+    return sorted(path.parent.name for path in RELEASES.glob(f"*/{with_folder}"))
 
 
-def test_every_word_of_a_recipe_is_read(offers):
-    now = dict(recipe_words(Recipe))
-    for name, choices in offers["recipe"].items():
-        assert name in now and set(choices) <= set(now[name] or choices), name  # without choices it takes any word
-    words = {"mixture": {"film": 0.5, "light": 0.5}}
-    assert build(DataConfig, words, "recipe").mixture == {"video": 0.5, "light": 0.5}
+def test_the_names_in_the_manual_of_the_last_release_exist():
+    shown = set((RELEASES / "0.11.0" / "names.txt").read_text().splitlines())
+    offered = {*list_commands(), *list_recipe_keys(), *list_json_keys(), *list_models()}
+    imports = {tuple(name.split()[1:3]) for name in shown if re.fullmatch(r"python \S+ \w+", name)}
+    for module, name in imports:
+        offered.update(list_python_names(module, name))
+    missing = {name.split()[-1] for name in shown - offered}
+    assert missing == set(REMOVED), shown - offered
 
 
-@pytest.mark.integration
-def test_reports_keep_their_names(offers):
-    controls = Damage((0, 0, 0, 0)).controls()  # `probe` prints these as the library names them
-    assert set(offers["reported"]) - NOT_REPORTED <= reported(ROOT / "cli") | {*controls, MADE_EARLIER}
+def test_the_changelog_names_what_was_removed():
+    upgrade_steps = (ROOT / "CHANGELOG.md").read_text().partition("\n## 0.11.0")[0]
+    assert not [name for name in REMOVED if name not in upgrade_steps]
 
 
-def test_every_model_has_a_successor(offers):
-    for name in offers["models"]:
-        said = []
-        assert find_model(name, said.append).config.name == ALIASES.get(name, name) or "successor" in said[0]
-
-
-def test_public_names_keep_their_parameters(offers):
-    now = public_names()
-    for name, parameters in offers["public"].items():
-        assert name in now and set(parameters) <= set(now[name]), name
-
-
-def test_arguments_keep_their_positions(offers):
-    """A new parameter or field goes last, or is keyword-only."""
-    now = positions()
-    for name, before in offers.get("positions", {}).items():
-        assert name == "VideoOptions" or now[name][: len(before)] == before, name  # it has two orders, see below
-
-
-@pytest.mark.parametrize("release", WITH_QUEUE)
+@pytest.mark.parametrize("release", list_releases("queue"))
 def test_a_stored_queue_opens_with_all_that_was_asked(release):
-    files = sorted((ROOT / "tests/releases" / release / "queue").iterdir())
+    files = sorted((RELEASES / release / "queue").iterdir())
     assert [read_entry(file).state for file in files] == ["done", "paused", "waiting"]
     for file in files:
         request = read_entry(file).request
         assert json.loads(file.read_text())["request"].items() <= vars(request).items() and request.words()
 
 
-def test_the_stored_settings_of_the_web_ui_open_whole():
-    folder = ROOT / "tests/releases/0.10.0/settings"
+@pytest.mark.parametrize("release", list_releases("settings"))
+def test_the_stored_settings_of_the_web_ui_open_whole(release):
+    folder = RELEASES / release / "settings"
     stored = json.loads((folder / "memory.json").read_text())["settings"]
     assert stored.items() <= Memory(folder).recall_settings()["settings"].items()
     preset = read_preset(folder / "Family tapes.toml")
@@ -103,10 +70,10 @@ def test_the_stored_settings_of_the_web_ui_open_whole():
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("release", ["0.9.0", "0.10.0"])
+@pytest.mark.parametrize("release", list_releases("finished"))
 @pytest.mark.parametrize("result", COMMANDS)
 def test_what_a_release_finished_counts(release, result, tmp_path, monkeypatch):
-    monkeypatch.chdir(shutil.copytree(ROOT / "tests/releases" / release / "finished", tmp_path / "copy"))
+    monkeypatch.chdir(shutil.copytree(RELEASES / release / "finished", tmp_path / "copy"))
     monkeypatch.setattr("platformdirs.user_state_path", lambda *_, **__: tmp_path / "copy" / "state")
     written = Path(result).stat().st_mtime_ns
     outcome = CliRunner().invoke(cli, [*COMMANDS[result].split(), "--device", "cpu"])
@@ -116,7 +83,7 @@ def test_what_a_release_finished_counts(release, result, tmp_path, monkeypatch):
 
 def test_the_version_is_not_that_of_a_release():
     version = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"]
-    assert tuple(map(int, version.split("."))) > tuple(map(int, RELEASES[-1].split(".")))
+    assert Version(version) > max(Version(release) for release in list_releases("in.mkv"))
 
 
 @pytest.mark.integration

@@ -1,14 +1,12 @@
-"""Write the web UI's routes and a queue of a release: run it in a checkout of that release.
+"""Write a queue of the web UI: run it in a checkout of a release.
 
-    git worktree add --detach OLD v0.4.0 && cd OLD && python HERE/write_queue.py HERE/0.4.0
+    git worktree add --detach OLD v0.11.0 && cd OLD && python HERE/write_queue.py HERE/0.11.0
 
 The queue's requests name in.mkv and their targets relative to the working folder.
 """
 
-import json
 import sys
 from pathlib import Path
-from types import SimpleNamespace
 
 sys.path.insert(0, "")
 from cli.web_ui.queue import Entry, write_entry
@@ -21,18 +19,8 @@ ENTRIES = {
 }
 
 
-def routes() -> list[str]:
-    """Return each route as its method and path."""
-    from cli.web_ui.routes import api_routes, file_routes
-
-    views = SimpleNamespace(folder=Path())
-    every = [*api_routes(None, views, True), *file_routes(None, views)]
-    return sorted(f"{method} {route.path}" for route in every for method in getattr(route, "methods", ["GET"]))
-
-
 if __name__ == "__main__":
     out = Path(sys.argv[1])
-    (out / "routes.json").write_text(json.dumps(routes(), indent=1) + "\n")
     (out / "queue").mkdir(exist_ok=True)
     for number, (state, controls) in enumerate(ENTRIES.items(), 1):
         entry = Entry(number, Request("in.mkv", f"{state}.mp4", **controls), (0, 0), state, ok=state == "done")

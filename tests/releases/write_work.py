@@ -1,6 +1,6 @@
 """Write the unfinished work that a release leaves: run it in a checkout of that release.
 
-    git worktree add --detach OLD v0.1.0 && cd OLD && python HERE/write_work.py OUT
+    git worktree add --detach OLD v0.11.0 && cd OLD && python HERE/write_work.py OUT
 
 OUT gets in.mkv, 60 frames of 10 seconds, and out.mkv.osediff, of which two of three segments are finished.
 """
@@ -13,15 +13,8 @@ import av
 import numpy as np
 
 sys.path.insert(0, "")
-try:  # 0.1.0
-    from osediff_video.options import FilmOptions as VideoOptions
-    from osediff_video.plain import PlainResize
-    from osediff_video.upscale import upscale_video
-except ImportError:
-    from osediff_video.options import VideoOptions
-    from osediff_video.plain_resize import PlainResize
-    from osediff_video.run import upscale_video
-from osediff_video.encoding import Encoding
+from osediff_video import Encoding, upscale
+from tests.support.plain_resize import PlainResize
 
 
 def write_video(path: Path) -> None:
@@ -49,6 +42,6 @@ if __name__ == "__main__":
     out.mkdir(parents=True, exist_ok=True)
     write_video(out / "in.mkv")
     try:
-        upscale_video(out / "in.mkv", out / "out.mkv", PlainResize(), Encoding("ffv1"), VideoOptions(), progress=stop)
+        upscale(out / "in.mkv", out / "out.mkv", model=PlainResize(), encoding=Encoding("ffv1"), progress=stop)
     except KeyboardInterrupt:
         (out / "out.mkv.osediff" / "lock").unlink(missing_ok=True)
