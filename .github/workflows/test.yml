@@ -12,13 +12,17 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.13"]
-        checks: [run, lowest]
+        include:
+          - { checks: run, python: "3.11" } # it runs the quick suite on the newest Python too
+          - { checks: lowest, python: "3.11" }
+          - { checks: lowest, python: "3.13" }
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with:
-          python-version: ${{ matrix.python }}
+          python-version: | # the last one is python3
+            3.x
+            ${{ matrix.python }}
       - run: .ci/${{ matrix.checks }}
         env:
           PIP_EXTRA_INDEX_URL: https://download.pytorch.org/whl/cpu
