@@ -6,7 +6,6 @@ from typing import Any
 
 import click
 
-from cli.flags import flag
 from cli.help import OUTPUT, command, option
 from cli.model_options import choice_options
 from cli.printing import say, write
@@ -60,7 +59,6 @@ BENCH = "Measurement"
     help="Find the fastest engine and number of workers on this CPU, and let later runs of lite use them.",
 )
 @choice_options
-@flag("fast")
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Print one JSON object on standard output.")
 def bench(source: Path | None, against: tuple[str, ...], rounds: int, tune: bool, as_json: bool, **values: Any) -> None:
     """Measure a model here: its size, and whole runs on the video SOURCE or on a synthetic clip.
@@ -80,7 +78,7 @@ def bench(source: Path | None, against: tuple[str, ...], rounds: int, tune: bool
 
     if tune:
         model = "lite" if resolve_tier(values["model"]) == "auto" else values["model"]
-        row = tuning.tune(model, report=say, fast=values["fast"])
+        row = tuning.tune(model, report=say)
     else:
         row = measure.bench(values.pop("model"), source=source, against=against, rounds=rounds, report=say, **values)
     if as_json:

@@ -120,7 +120,7 @@ def tell(table: "Table", as_json: bool) -> None:
     definitions = {name: VIDEO_DEFINITIONS.get(name, definition(name)) for name in table.means}
     if as_json:
         facts = {"mean": table.means, "images": table.images, "definitions": definitions, "missing": table.missing}
-        click.echo(json.dumps(facts | {"pictures": table.images}))  # the name of 0.1.0
+        click.echo(json.dumps(facts))
         return
     for name, value in table.means.items():
         write(f"{name:14} {value:10.4f}  {definitions[name]}")

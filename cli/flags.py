@@ -55,8 +55,6 @@ def encoder_preset(_: click.Context, __: click.Parameter, name: str | None) -> s
 ON_THE_COMMAND_LINE: dict[str, dict[str, Any]] = {
     "scale": {"default": None, "show_default": False, "type": Scale(MIN_SCALE, MAX_SCALE)},  # the model advises one
     "size": {"callback": read_size},
-    "fast": {"hidden": True},  # retired: it is hardly faster, and is taken for --model fast
-    "lora_scale": {"hidden": True},  # retired in favour of --strength
     "tile_px": {"type": click.IntRange(128)},  # the overlap has no flag
     "crop": {"callback": crop_words},
     "preset": {"callback": encoder_preset, "help": "Encoder speed preset, such as slow. For dvd or vhs, see "

@@ -9,7 +9,7 @@ import click
 from cli.jobs.bare_flags import complete_bare_flags
 from cli.jobs.mistakes import refuse_extra_arguments, refuse_output_as_source, suggest_options
 from cli.jobs.no_effect import without_effect
-from cli.jobs.typed import as_meant, as_typed, renamed
+from cli.jobs.typed import as_meant, as_typed
 from cli.printing import say
 from image_core.option_spec import (
     ENCODING,
@@ -72,20 +72,18 @@ class Group(ShortHelp, click.Group):
 class GroupedCommand(ShortHelp):
     """Define a command whose help shows options under the headings of their groups.
 
-    former: options of earlier releases, see `renamed`. examples: what each does, and its arguments.
-    common: the options that --help shows.
+    examples: what each does, and its arguments. common: the options that --help shows.
     """
 
     def __init__(
         self,
         *names: Any,
-        former: Mapping[str, str | None] | None = None,
         examples: Mapping[str, str] | None = None,
         common: frozenset[str] = COMMON,
         **settings: Any,
     ) -> None:
         super().__init__(*names, **settings)
-        self.former, self.examples = former or {}, examples or {}
+        self.examples = examples or {}
         self.common = common
 
     def get_params(self, ctx: click.Context) -> list[click.Parameter]:
@@ -94,10 +92,7 @@ class GroupedCommand(ShortHelp):
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Parse what was typed, as it was meant."""
-        args, notes = renamed([as_meant(argument) for argument in args], self.former)
-        args = complete_bare_flags(args)
-        for note in notes:
-            say(note)
+        args = complete_bare_flags([as_meant(argument) for argument in args])
         ctx.meta["arguments"], ctx.allow_extra_args = args, True  # refused below, with advice
         try:
             extra = super().parse_args(ctx, list(args))
@@ -188,12 +183,11 @@ def option(group: str, *names: str, **settings: Any) -> Callable[[Decorated], De
 
 def command(
     name: str | None = None,
-    former: Mapping[str, str | None] | None = None,
     examples: Mapping[str, str] | None = None,
     common: frozenset[str] = COMMON,
 ) -> Callable[[Callable[..., Any]], click.Command]:
     """Return click's decorator of a command with grouped help; see `GroupedCommand`."""
-    return click.command(name, cls=GroupedCommand, former=former, examples=examples, common=common)
+    return click.command(name, cls=GroupedCommand, examples=examples, common=common)
 
 
 def together(options: Sequence[Callable[[Decorated], Decorated]]) -> Callable[[Decorated], Decorated]:

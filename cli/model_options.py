@@ -32,7 +32,6 @@ device_options = together([
     ),
     option(
         LOADING, "--engine", type=click.Choice(ENGINES), default="auto", show_default=True,
-        metavar=f"[{'|'.join(name for name in ENGINES if not name.startswith('openvino'))}]",  # those are retired
         help="Backend that runs the model. torch runs on --device, the built-in kernel on the CPU, and vulkan on any "
         "GPU with a Vulkan driver; they agree within about one 8-bit code value. onnxruntime runs ONNX files. "
         "auto is torch on a GPU that torch supports. Otherwise it is what bench --tune found fastest, else vulkan on "

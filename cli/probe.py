@@ -54,8 +54,8 @@ class ProbeSettings:
         from image_core.models.choice import choose_model, model_for_factor
 
         model, device, precision, engine = (self.loading[key] for key in ("model", "device", "precision", "engine"))
-        name = model_for_factor(model, factor, self.images, device, precision, engine)
-        return choose_model(name, device, precision, report=report, engine=engine, fast=self.images.fast)
+        name = model_for_factor(model, factor, self.images, device, precision)
+        return choose_model(name, device, precision, report=report, engine=engine)
 
     def choose_for_plan(self, task: Task, plan: "VideoPlan | ImagePlan") -> "Choice":
         """Do as `choose_model`, after the checks of a job."""
@@ -66,7 +66,7 @@ class ProbeSettings:
         return self.choose_model(factor)
 
 
-@command(former=dict.fromkeys(["--pipe-format", "--draws", "--seed", "--uncertainty"]))
+@command()
 @click.argument("source", type=click.Path(path_type=Path))
 @option(
     OUTPUT, "-o", "--output", type=click.Path(path_type=Path), help="Target to plan for.  [default: as for upscale]"

@@ -28,7 +28,7 @@ class NoteHandler(logging.Handler):
         say(record.getMessage())
 
 
-@command(former={"--out": "--output"})
+@command()
 @click.argument("recipes", nargs=-1, required=True, type=click.Path(path_type=Path))
 @option(
     OUTPUT,

@@ -273,7 +273,7 @@ def list_model_kinds() -> dict[str, Bundle]:
 
 def list_trials() -> Iterator[tuple[str, dict[str, Any]]]:
     """Yield a label and settings for each option that needs something of a model."""
-    for spec in (spec for spec in option_specs() if spec.needs):
+    for spec in (spec for spec in option_specs() if spec.needs and spec.commands != ()):
         if spec.name in TRIALS:
             yield from ((label, {spec.name: value}) for label, value in TRIALS[spec.name].items())
         elif spec.kind == "bool":

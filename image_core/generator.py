@@ -10,7 +10,6 @@ from torch import Tensor, nn
 
 from image_core.autoencoder import clamped
 from image_core.step import EPSILON, OneStep
-from image_core.step import predict_clean as predict_clean  # released under this name
 from image_core.unets.conv import ConvUNet
 from image_core.unets.light import LightUNet
 

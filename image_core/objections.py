@@ -37,6 +37,8 @@ def judge_options(model: Capabilities, options: object) -> Iterator[Objection]:
         value = getattr(options, spec.name)
         for need in spec.list_needs(value):
             flag = " ".join(spec.words(value)) if need.only or spec.kind == "bool" else spec.flag
+            if spec.commands == ():  # only Python and presets can set it
+                flag = spec.name
             if objection := judge_need(model, need, spec.name, flag, value):
                 yield objection
                 break

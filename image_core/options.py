@@ -15,7 +15,7 @@ from image_core.option_spec import LOADING, MODEL, RESTORATION, SIZE, check_opti
 ColorFix = Literal["auto", "adain", "wavelet", "none"]
 PromptMode = Literal["auto", "tags", "tags+text", "fixed", "none"]
 Precision = Literal["auto", "fp32", "fp16", "bf16", "mixed"]
-Engine = Literal["auto", "torch", "kernel", "vulkan", "openvino", "openvino-int8", "onnxruntime"]
+Engine = Literal["auto", "torch", "kernel", "vulkan", "onnxruntime"]
 
 PRECISIONS: tuple[str, ...] = get_args(Precision)
 ENGINES: tuple[str, ...] = get_args(Engine)
@@ -113,7 +113,8 @@ class UpscaleOptions:
     )
     fast: bool = option(
         False, help="Skip the UNet, as --strength 0 does: lite looks softer and is hardly faster. For speed, use "
-        "--model fast.", group=LOADING, rare=True, web=False, needs=(needs.LATENT, needs.WITHOUT_UNET),
+        "--model fast.", group=LOADING, rare=True, web=False, commands=(),
+        needs=(needs.LATENT, needs.WITHOUT_UNET),
     )
     tiny_decoder: str | None = option(
         None, help="Folder of an AutoencoderTiny (such as TAESD) that replaces sd21's decoder: half the work, less "

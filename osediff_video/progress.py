@@ -1,11 +1,10 @@
 """Describe how far a job is, and report what it does between frames."""
 
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 
 from image_core.activity import listening
-from image_core.callbacks import passing_errors
 
 LONGEST_START_S = 120
 QUICK_IMAGE_S = 2
@@ -30,8 +29,7 @@ class Progress:
     writing_s: seconds that those have taken.
     activity: a few words on what is going on while `frames` does not advance, such as "clip 1 of 4: decoding (80%)";
         empty in the report of a frame. Only previews and models that read clips make such reports, about once a
-        second. The other fields repeat the last frame's report, so `frames` and `fps` are 0 before the first;
-        a ZeroDivisionError or TypeError that the callback raises for such a report is ignored.
+        second. The other fields repeat the last frame's report, so `frames` and `fps` are 0 before the first.
     """
 
     frames: int
@@ -76,19 +74,6 @@ class Progress:
 
 
 ReportProgress = Callable[[Progress], None]
-
-
-def calling_back(progress: ReportProgress) -> AbstractContextManager[ReportProgress]:
-    """Do as `passing_errors`, and let a callback that was written for reports of frames survive those of activities."""
-
-    def call(state: Progress) -> None:
-        if not state.activity:
-            progress(state)
-            return
-        with suppress(ZeroDivisionError, TypeError):  # it divides by no frames, or by a total that is not known yet
-            progress(state)
-
-    return passing_errors(call)
 
 
 @dataclass

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from image_core.activity import announce, doing
+from image_core.callbacks import passing_errors
 from image_core.upscalers.clips import ClipUpscaler
 from image_core.upscalers.integrated_gpu import move_to_faster_device
 from image_core.upscalers.interface import Upscaler
@@ -30,7 +31,7 @@ from osediff_video.media.writing.stdout import write_pipe
 from osediff_video.missing_segments import FIRST_FRAMES, make_segments
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import VideoPlan, deciding_factor
-from osediff_video.progress import Progress, ReportProgress, calling_back, reporting_activity
+from osediff_video.progress import Progress, ReportProgress, reporting_activity
 from osediff_video.resolve.job import resolve_job
 from osediff_video.runner.pipeline import Numbered
 from osediff_video.stages.pace import InTime
@@ -120,7 +121,7 @@ def upscale_planned(
     planned(plan)
     if isinstance(upscaler, ClipUpscaler):
         report_clip_time(plan, upscaler)
-    with staying_awake(upscaler.report), calling_back(progress) as report:
+    with staying_awake(upscaler.report), passing_errors(progress) as report:
         return run_pipe(plan, upscaler, report) if plan.is_piped else run_job(plan, upscaler, report, keep)
 
 

@@ -14,8 +14,8 @@ from packaging.version import Version
 from PIL import Image
 
 from cli.main import cli
+from cli.web_ui.entries import read_entry
 from cli.web_ui.memory import Memory
-from cli.web_ui.queue import read_entry
 from osediff_video import read_preset
 from osediff_video.resolve.job import resolve_job
 from osediff_video.workflow.restore.settings import Settings
@@ -27,7 +27,7 @@ from tests.support.media_files import sample_image, write_video
 ROOT = Path(__file__).parents[1]
 RELEASES = ROOT / "tests" / "releases"
 
-REMOVED = ()
+REMOVED = ("--fast", "--no-fast", "pictures", "treatment")
 """Names that the manual of 0.11.0 shows and that are gone. The changelog gives the upgrade step of each."""
 
 
@@ -41,7 +41,7 @@ def test_the_names_in_the_manual_of_the_last_release_exist():
     imports = {tuple(name.split()[1:3]) for name in shown if re.fullmatch(r"python \S+ \w+", name)}
     for module, name in imports:
         offered.update(list_python_names(module, name))
-    missing = {name.split()[-1] for name in shown - offered}
+    missing = {re.split(r"[ .]", name)[-1] for name in shown - offered}
     assert missing == set(REMOVED), shown - offered
 
 
@@ -67,6 +67,30 @@ def test_the_stored_settings_of_the_web_ui_open_whole(release):
     preset = read_preset(folder / "Family tapes.toml")
     assert (preset.model, preset.image.denoise, preset.video.size) == ("lite-x2-small", 0.4, "1080p")
     assert preset.encoding.tv
+
+
+@pytest.mark.parametrize("name", ["lite-cascade", "Lite-Cascade", "lite-vivid"])
+def test_stored_settings_that_name_a_former_model_get_its_successor(name, tmp_path):
+    preset = tmp_path / "preset.toml"
+    preset.write_text(f'model = "{name}"')
+    assert read_preset(preset).model == "lite"
+
+    entry = json.loads((RELEASES / "0.4.0" / "queue" / "000003.json").read_text())
+    entry["request"]["model"] = name
+    (tmp_path / "000003.json").write_text(json.dumps(entry))
+    assert read_entry(tmp_path / "000003.json").request.model == "lite"
+
+    memory = Memory(tmp_path)
+    memory.store_settings({"model": name}, "", [])
+    assert memory.recall_settings()["settings"] == {"model": "lite"}
+
+
+def test_a_preset_keeps_the_users_own_model_of_a_former_name(tiny_bundle, tmp_path, monkeypatch):
+    monkeypatch.setattr("image_core.models.catalogue.models_folder", lambda: tmp_path)
+    shutil.copytree(tiny_bundle.path, tmp_path / "lite-cascade")
+    preset = tmp_path / "preset.toml"
+    preset.write_text('model = "lite-cascade"')
+    assert read_preset(preset).model == "lite-cascade"
 
 
 @pytest.mark.integration

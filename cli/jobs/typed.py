@@ -1,8 +1,7 @@
-"""Read what people type as they mean it: numbers, choices, and names of files, and the options of earlier releases."""
+"""Read what people type as they mean it: numbers, choices, and names of files."""
 
 import os
 import re
-from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 from urllib.parse import unquote, urlsplit
@@ -89,24 +88,3 @@ def as_meant(argument: str) -> str:
     if re.match(r"~(/|\\|$)", value):
         value = os.path.expanduser(value)  # noqa: PTH111 - a text stays one
     return f"{option}{equals}{value}"
-
-
-def renamed(arguments: Sequence[str], former: Mapping[str, str | None]) -> tuple[list[str], list[str]]:
-    """Return the arguments with options of earlier releases in their present form, and what to say of them.
-
-    former: the old name -> the new one; None for an option that does nothing any more, whose value goes with it.
-    """
-    result, notes, skip = list[str](), list[str](), False
-    for argument in arguments:
-        name, equals, value = argument.partition("=")
-        if skip:
-            skip = False
-        elif name not in former:
-            result.append(argument)
-        elif (new := former[name]) is None:
-            skip = not equals
-            notes.append(f"note: {name} does nothing here any more")
-        else:
-            result.append(new + equals + value)
-            notes.append(f"note: {name} is now {new}")
-    return result, notes

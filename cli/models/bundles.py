@@ -6,12 +6,12 @@ import click
 
 from cli.help import OUTPUT, command, option
 from cli.jobs.sources import in_folder
-from cli.models.options import BUNDLE, FORMER, HERE, PARTS, bundle_options
+from cli.models.options import BUNDLE, HERE, PARTS, bundle_options
 from cli.printing import say
 from osediff_video.quoting import quote_argument
 
 
-@command("import", former=FORMER)
+@command("import")
 @click.argument("file", required=False, metavar="[BUNDLE]")
 @option(
     PARTS,
@@ -98,7 +98,7 @@ def import_bundle(folder: Path, output: Path | None) -> None:
     say(f"{path}: ready, use it with --model {quote_argument(str(output or path.name))}")
 
 
-@command(former=FORMER)
+@command()
 @click.argument("first")
 @click.argument("second")
 @option(

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import click
 
 from cli.help import command, option
-from cli.models.options import BUNDLE, FORMER, PARTS, bundle_options
+from cli.models.options import BUNDLE, PARTS, bundle_options
 from cli.models.verifying import check_pulled_model
 from cli.printing import has_terminal, printable, say
 from image_core.errors import ModelNotFoundError
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from image_core.community.catalogue import Entry
 
 
-@command(former=FORMER)
+@command()
 @click.argument("name")
 @option(PARTS, "--tagger", is_flag=True, help="Add RAM and DAPE, which tag images, to a new or installed sd21.")
 @option(PARTS, "--offline", is_flag=True, help="Use only files that were downloaded before.")

@@ -7,8 +7,6 @@ import click
 from cli.help import OUTPUT, option, together
 
 HERE = click.Path(path_type=Path)
-FORMER = {"--out": "--output"}
-"""Options of 0.1.0."""
 BUNDLE, PARTS = "Bundle", "Parts"
 
 bundle_options = together([

@@ -206,11 +206,6 @@ class Actions:
         # tape.avi and tape.mpg have the same usual name
         return folders.unused(stem, suffix, {one.target for one in queued if one.source != source})
 
-    def inspect(self, words: str, controls: Controls) -> dict[str, Any]:
-        """Return what the web UI shows of a source under these settings. Raises OseDiffError."""
-        looked = self.look(words, controls)
-        return self.describe(looked, controls.preset, looked.request.words())
-
     def describe(self, looked: Looked, preset: str, command: Sequence[str]) -> dict[str, Any]:
         """Return what the web UI shows of a plan. preset: the chosen one. command: the words that do the same."""
         source = looked.task.source
@@ -315,11 +310,6 @@ def split_name(name: str) -> tuple[str, str]:
 def seconds(value: float | None) -> str | None:
     """Return seconds as a decimal number, in milliseconds at most."""
     return None if value is None else f"{value:.3f}".rstrip("0").rstrip(".")
-
-
-def command_of(request: Request) -> str:
-    """Return the equivalent command, quoted for the system's shell."""
-    return join_arguments(request.words())
 
 
 @contextmanager

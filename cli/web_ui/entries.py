@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any, Literal, get_args
 
 from cli.web_ui.json_files import write_json
+from cli.web_ui.migrations import migrate_entry
 from cli.web_ui.request import Request, from_json
 from osediff_video import MediaError, Progress, unfinished_frames
 
@@ -95,7 +96,7 @@ def read_entry(file: Path) -> Entry:
     number = int(file.stem)
     try:
         values = json.loads(file.read_text(encoding="utf-8"), parse_constant=int)  # refuses NaN, as browsers do
-        entry, unknown = parse_entry(number, values)
+        entry, unknown = parse_entry(number, migrate_entry(values))
     except (OSError, ValueError, TypeError, KeyError, AttributeError, OverflowError, RecursionError) as error:
         why = f"cannot be read any more ({type(error).__name__}); add the file again, then clear this"
         return Entry(number, Request("", str(file)), (0, 0), "failed", (why,))
@@ -115,8 +116,8 @@ def parse_entry(number: int, values: dict[str, Any]) -> tuple[Entry, list[str]]:
     if values["state"] not in get_args(State):
         raise ValueError("not a state")
     size, changed_ns = values["stamp"]
-    rank = values.get("rank")
-    total = values.get("total")
+    rank = values["rank"]
+    total = values["total"]
     entry = Entry(
         number,
         replace(request, seconds=float(request.seconds)),
@@ -125,12 +126,12 @@ def parse_entry(number: int, values: dict[str, Any]) -> tuple[Entry, list[str]]:
         tuple(map(str, values["lines"])),
         values["ok"],
         values["begun"],
-        summary=str(values.get("summary", "")),
-        span_s=tuple(map(float, values.get("span_s", ()))),
+        summary=str(values["summary"]),
+        span_s=tuple(map(float, values["span_s"])),
         rank=None if rank is None else float(rank),
         total=None if total is None else int(total),
-        origin=str(values.get("origin", "")),
-        has_other_job=bool(values.get("has_other_job")),
+        origin=str(values["origin"]),
+        has_other_job=bool(values["has_other_job"]),
     )
     return entry, unknown
 

@@ -213,7 +213,7 @@ def detail_of(entry: Entry) -> str:
     """Return the progress or the outcome of a job in one line."""
     progress = entry.progress
     if entry.state in ("done", "failed"):
-        return entry.summary or " ".join(entry.lines[:1])  # earlier releases stored no summary
+        return entry.summary or " ".join(entry.lines[:1])
     if entry.state != "running":
         return f"{entry.frames} frames finished" if entry.frames else ""
     if progress is None:

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from cli.web_ui.json_files import read_json, write_json
+from cli.web_ui.migrations import migrate_settings
 
 
 class Memory:
@@ -22,7 +23,7 @@ class Memory:
         settings = stored.get("settings")
         output = stored.get("output")
         return {
-            "settings": settings if isinstance(settings, dict) else {},
+            "settings": migrate_settings(settings) if isinstance(settings, dict) else {},
             "output": output if isinstance(output, str) else "",
         }
 

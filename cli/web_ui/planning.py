@@ -41,8 +41,7 @@ SHOWN_OTHERWISE = ("model", "size", "crf", "preset", "container")
 
 OpenFile = dict[str, Any]
 """As the browser sends it: `source`, `controls`, and `fixed`, the controls that count even at their default.
-`failed` says that its findings have failed.
-Without `automatic`, as in earlier releases, the typed name and file type are ignored."""
+`failed` says that its findings have failed."""
 
 
 class Planner:
@@ -131,7 +130,7 @@ class Planner:
         """Return the request with its target, under the typed name and type. item: as found. Raises OseDiffError."""
         if item.target is None:
             raise MediaError(f"{item.name}: {item.summary}")
-        controls = controls_from(file["controls"] if file.get("automatic") else {})
+        controls = controls_from(file["controls"])
         is_image = item.kind == "photo"
         stem, typed_suffix = split_name(controls.name.strip())
         suffix = (controls.image_format if is_image else controls.container) or typed_suffix or item.target.suffix

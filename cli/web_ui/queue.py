@@ -23,7 +23,6 @@ from cli.web_ui.entries import (
     frames_of,
     locate_entry,
     read_entries,
-    read_entry,  # noqa: F401 - released under this module's name
     stamp_of,
     write_entry,
 )

@@ -12,14 +12,13 @@ from cli.web_ui.actions import arguments_checked, controls_from
 from cli.web_ui.earlier import EarlierResults
 from cli.web_ui.entries import OPEN
 from cli.web_ui.facts import shortened
-from cli.web_ui.folders import Folders
 from cli.web_ui.planning import OpenFile, Planner
 from cli.web_ui.request import Request
 from cli.web_ui.work import build_item
 from osediff_video import MADE_EARLIER, MediaError, OseDiffError, OutputError, find_sources
 from osediff_video.model_labels import label_model
 
-EARLIER = ("", "ask", "replace", "keep", "skip")
+EARLIER = ("ask", "replace", "keep", "skip")
 
 
 @dataclass
@@ -27,11 +26,11 @@ class Start:
     """Carry out one click on the start button.
 
     earlier: what happens to results with other settings: "ask" queues nothing and returns them, "replace", "keep"
-    both, or "skip". Without it, as in earlier releases, their jobs fail, and a sequence is taken as photographs.
+    both, or "skip".
     """
 
     planner: Planner
-    earlier: str = ""
+    earlier: str
     errors: list[str] = field(default_factory=list)
     conflicts: dict[str, str] = field(default_factory=dict)  # what is in the way, by target
     suspects: set[str] = field(default_factory=set)  # sources whose findings in the browser have failed
@@ -40,7 +39,7 @@ class Start:
     def add(self, files: Sequence[OpenFile]) -> dict[str, Any]:
         """Queue the files, each to be planned again when its turn comes. Returns the errors and the conflicts."""
         if self.earlier not in EARLIER:
-            raise OseDiffError(f"earlier: expected one of {' '.join(EARLIER).strip()}, got {self.earlier!r:.40}")
+            raise OseDiffError(f"earlier: expected one of {', '.join(EARLIER)}, got {self.earlier!r:.40}")
         sequences: list[OpenFile] = []
         requests = []
         for named in self.name_results(self.collect(files, sequences)):
@@ -78,14 +77,13 @@ class Start:
         requests: dict[Path, tuple[Request, OpenFile]] = {}
         for file in files:
             with self.noting_errors():
-                if self.earlier and self.planner.is_sequence(file):
+                if self.planner.is_sequence(file):
                     sequences.append(file)
                     continue
                 request = self.planner.build_request(file)
                 if file.get("failed"):
                     self.suspects.add(request.source)
-                for path in list_images(self.planner.folders, Path(request.source)):
-                    requests[path] = replace(request, source=str(path)), file
+                requests[Path(request.source)] = request, file
         return requests
 
     def name_results(self, requests: dict[Path, tuple[Request, OpenFile]]) -> Iterator[Request]:
@@ -129,7 +127,7 @@ class Start:
             if request.source in self.suspects:  # the browser shows the reason already
                 return None
             raise MediaError(f"{Path(request.source).name}: {reason}")
-        if item.needs_overwrite and self.earlier:
+        if item.needs_overwrite:
             self.conflicts[request.target] = item.summary.removeprefix(f"{item.target}: ")
         return request
 
@@ -179,11 +177,3 @@ class Start:
         paths = (target.with_stem(f"{target.stem} ({mark})") for mark in marks)
         free = next(path for path in paths if not path.exists() and str(path) not in queued)
         return replace(request, target=str(free), is_named=True)
-
-
-def list_images(folders: Folders, source: Path) -> list[Path]:
-    """Return a file itself, or the images of a sequence."""
-    if not source.is_dir():
-        return [source]
-    images = (item.source for item in find_sources(source) if item.state == "found")
-    return [path for path in images if path.parent == source and folders.serves(path.resolve())]

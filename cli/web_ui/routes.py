@@ -15,18 +15,11 @@ from starlette.routing import BaseRoute, Mount, Route
 from starlette.staticfiles import StaticFiles
 
 from cli.web_ui import uploads
-from cli.web_ui.actions import STATIC, Actions, Looked, controls_from
+from cli.web_ui.actions import STATIC, Actions, controls_from
 from cli.web_ui.browsing import describe_folder, open_path
 from cli.web_ui.facts import BROWSER_VIDEOS, REPORT, setup_facts, shortened
 from cli.web_ui.form import PREFIX
-from cli.web_ui.middleware import (  # noqa: F401 - some were released under this module's name
-    HEADERS,
-    LOCAL_HOSTS,
-    QuietStop,
-    SameOriginOnly,
-    answer,
-    refusal,
-)
+from cli.web_ui.middleware import QuietStop, SameOriginOnly, answer
 from cli.web_ui.models import Models, list_prefilter_files
 from cli.web_ui.planning import Planner
 from cli.web_ui.restoring import Start
@@ -105,7 +98,6 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         post("output/check", lambda body: {"is_ready": actions.folders.can_write_to(body["path"])}),
         post("sample", lambda _: {"source": str(actions.sample())}),
         post("open", lambda body: open_path(actions.folders, body["source"], bool(body.get("as_photos")))),
-        post("inspect", lambda body: actions.inspect(body["source"], controls_from(body["controls"]))),
         post("settings", lambda body: actions.check(controls_from(body["controls"]))),
         *list_view_routes(actions, views, planner),
         post("plan", planner.inspect),
@@ -121,10 +113,6 @@ def list_queue_routes(actions: Actions, planner: Planner, is_local: bool) -> lis
     def jobs() -> Body:
         return {"jobs": actions.listed(is_local)}
 
-    def add(body: Body) -> Body:
-        actions.add(body["source"], controls_from(body["controls"]))
-        return {} if body.get("brief") else jobs()  # a long list after each of many files would be slow
-
     def act(body: Body) -> Body:
         actions.act(body["number"], body["action"], is_local)
         return jobs()
@@ -136,8 +124,7 @@ def list_queue_routes(actions: Actions, planner: Planner, is_local: bool) -> lis
         return jobs()
 
     return [
-        post("restore", lambda body: Start(planner, body.get("earlier", "")).add(body["files"]) | jobs()),
-        post("queue", add),
+        post("restore", lambda body: Start(planner, body["earlier"]).add(body["files"]) | jobs()),
         post("queue/cancel", lambda _: remove_all("waiting")),
         post("queue/clear", lambda _: remove_all("done")),
         post("queue/{number:int}/{action}", act),
@@ -147,27 +134,19 @@ def list_queue_routes(actions: Actions, planner: Planner, is_local: bool) -> lis
 def list_view_routes(actions: Actions, views: Views, planner: Planner) -> list[BaseRoute]:
     """Return the routes that make something for the viewer."""
 
-    def look(body: Body) -> Looked:
-        """Plan as the start button does, unless the request is one of an earlier release."""
-        return (
-            planner.look(body)
-            if body.get("automatic")
-            else actions.look(body["source"], controls_from(body["controls"]))
-        )
-
     def preview(body: Body) -> Body:
-        return views.preview(look(body), controls_from(body["controls"]), body["client"])
+        return views.preview(planner.look(body), controls_from(body["controls"]), body["client"])
 
     def preview_frame(body: Body) -> Body:
         upright = body["controls"] | {PREFIX + name: value for name, value in OF_LIVE_FRAME.items()}
-        return views.preview_frame(look(body | {"controls": upright}), controls_from(upright).start or 0)
+        return views.preview_frame(planner.look(body | {"controls": upright}), controls_from(upright).start or 0)
 
     def convert_source(body: Body) -> Body:
         return views.convert_source(actions.folders.readable(body["source"]), controls_from(body["controls"]))
 
     def still(body: Body) -> Body:
-        controls = controls_from(body.get("controls", {}))
-        video = look(body).task.video if body.get("automatic") else actions.request("", controls).video_options()
+        controls = controls_from(body["controls"])
+        video = planner.look(body).task.video
         return views.still(actions.folders.readable(body["source"]), body["at"], video.aspect, controls.folder)
 
     return [

@@ -79,13 +79,6 @@ def carry_out(request: Request, progress: Callable[[Progress], None], model: str
     return describe_outcome(Runner(MODELS, log).run(build_task(request, model)), log.lines)
 
 
-def carry_out_image(
-    request: Request, progress: Callable[[Progress], None], model: str | Upscaler, told: list[str]
-) -> Outcome:
-    """Do as `carry_out`, for programs written against earlier releases. told: gets the messages."""
-    return describe_outcome(Runner(MODELS, Log(progress, told)).run(build_task(request, model)), told)
-
-
 def build_task(request: Request, model: str | Upscaler | None = None) -> Task:
     """Return a request without automatic choices as a task. Raises ValueError."""
     model = model or request.model

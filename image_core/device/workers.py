@@ -130,6 +130,3 @@ class Workers:
         except BaseException as error:  # raised by whoever asks for the result, as a worker's is
             done.set_exception(error)
         return done
-
-
-Crew = WorkerLayout  # its name up to 0.3.0

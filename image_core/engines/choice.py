@@ -11,7 +11,7 @@ LEAST_VRAM_BYTES = 256 << 20
 """With less, the tiles would be mostly margins."""
 
 
-def preferred_engine(engine: Engine, device: str, covered: bool, fast: bool = False, allow_gpu: bool = True) -> Engine:
+def preferred_engine(engine: Engine, device: str, covered: bool, allow_gpu: bool = True) -> Engine:
     """Return what "auto" stands for whatever the precision is; "auto" where that decides.
 
     It is what was measured to be fastest here (`bench --tune`), else a GPU that torch does not know. An integrated
@@ -20,7 +20,7 @@ def preferred_engine(engine: Engine, device: str, covered: bool, fast: bool = Fa
     """
     if engine != "auto" or not covered or device != "cpu":
         return engine
-    if (tuned := read_tuned(fast)) is not None and (allow_gpu or tuned.engine != "vulkan"):
+    if (tuned := read_tuned()) is not None and (allow_gpu or tuned.engine != "vulkan"):
         return tuned.engine
     if not allow_gpu:
         return "auto"

@@ -11,7 +11,7 @@ import numpy as np
 from image_core.color import average_blocks
 from image_core.engines.interface import Networks, Previous, Step
 from image_core.images import LATENT_PX, Values, pad_to_latent
-from image_core.step import Array, Conditioning, OneStep, Transform
+from image_core.step import Array, Conditioning, Transform
 
 DECODING_BEGINS = 0.43
 """Share of the multiplications of Stable Diffusion that lie before its decoder, at 512 px."""
@@ -67,12 +67,12 @@ class StepRunner(ABC):
             strength = float(options.strength)
         conditioning = Conditioning(step.embedding, strength, step.negative, options.guidance, options.fidelity)
         latent = generator.encode(image) if noise is None else generator.encode_draw(image, noise)
-        return get_method(generator, OneStep.restore_latent)(latent, conditioning, self.tile_unet)
+        return generator.restore_latent(latent, conditioning, self.tile_unet)
 
     def blend_previous(self, latent: Array, image: Array, previous: Previous, step: Step) -> Array:
         confidence = pad_to_latent(previous.confidence)
         weight = np.float32(previous.strength) * average_blocks(confidence, LATENT_PX)
-        return get_method(self.select_generator(step, image), OneStep.blend_latent)(
+        return self.select_generator(step, image).blend_latent(
             latent,
             start=image,
             warped=self.upload([pad_to_latent(previous.image)]),
@@ -117,8 +117,3 @@ class StepRunner(ABC):
 
     def disable_gradients(self) -> AbstractContextManager[Any]:
         return nullcontext()
-
-
-def get_method(generator: Any, method: Callable[..., Array]) -> Callable[..., Array]:
-    """Return a method of `OneStep` for a generator. A user's may have the released methods without being a subclass."""
-    return getattr(generator, method.__name__, partial(method, generator))

@@ -26,9 +26,9 @@ class Tuned:
     workers: int
 
 
-def tuned_file(fast: bool = False) -> Path:
-    """Return where the choices of this machine lie: in the user's folder of program states. fast: for `--fast`."""
-    return platformdirs.user_state_path("osediff", appauthor=False) / ("tuned-fast.json" if fast else "tuned.json")
+def tuned_file() -> Path:
+    """Return where the choices of this machine lie: in the user's folder of program states."""
+    return platformdirs.user_state_path("osediff", appauthor=False) / "tuned.json"
 
 
 def machine() -> dict[str, str | int]:
@@ -50,9 +50,9 @@ def processor() -> str:
     return platform.processor() or platform.machine()
 
 
-def read_tuned(fast: bool = False) -> Tuned | None:
+def read_tuned() -> Tuned | None:
     """Return what was measured on this very machine; None where nothing was."""
-    values = read_sealed(tuned_file(fast))
+    values = read_sealed(tuned_file())
     if values is None or values.get("machine") != machine():
         return None
     try:
@@ -61,16 +61,16 @@ def read_tuned(fast: bool = False) -> Tuned | None:
         return None
 
 
-def write_tuned(tuned: Tuned, fast: bool = False) -> Path:
+def write_tuned(tuned: Tuned) -> Path:
     """Record what was measured, and return where. Raises OSError."""
-    file = tuned_file(fast)
+    file = tuned_file()
     file.parent.mkdir(parents=True, exist_ok=True)
     write_sealed(file, {"machine": machine(), **asdict(tuned)})
     return file
 
 
 def gpu_speed_file() -> Path:
-    return tuned_file(False).with_name("gpu-speed.json")
+    return tuned_file().with_name("gpu-speed.json")
 
 
 def read_gpu_speedup(gpu: Gpu) -> float | None:

@@ -38,12 +38,6 @@ TIERS = {"fast": "lite-x2-small", "standard": "auto"}
 
 BEST = "best"
 
-ALIASES = {"lite-cascade": "lite"}
-"""Former models whose names stand for a bundled one, unless the user has installed a model of that name."""
-
-SUCCESSORS = {"lite-vivid": "lite"}
-"""Models that are no longer shipped."""
-
 FACES = "faces"
 """What `models pull` calls the models of `--faces`."""
 
@@ -98,7 +92,7 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
     known, name = installed(), resolve_tier(name)
     if name == "auto":
         return best_model(known, report, device)
-    for meant in (AUTOMATIC.get(name), name, ALIASES.get(name)):
+    for meant in (AUTOMATIC.get(name), name):
         if meant in known:
             return read_bundle(known[meant])
     if name.lower() == NO_MODEL.config.name and not (Path(name) / "bundle.json").is_file():
@@ -109,13 +103,10 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
         from image_core.models.community import read_model_file
 
         return read_model_file(Path(name))
-    if name.lower() in ("auto", *AUTOMATIC, *ALIASES, *known):
+    if name.lower() in ("auto", *AUTOMATIC, *known):
         return find_model(name.lower(), report, device)
     if name.lower() == FACES:
         raise ModelNotFoundError(f"{FACES} is no upscaler; to restore faces, add --faces without a value")
-    if name in SUCCESSORS:
-        report(f"note: {name} came with version 0.1.0 alone; its successor {SUCCESSORS[name]} runs")
-        return find_model(SUCCESSORS[name], report, device)
     if entry := entries().get(name.lower()):
         if entry.installed_as in known:
             return as_chain(read_bundle(known[entry.installed_as]), entry)

@@ -87,11 +87,9 @@ def choose_model(
     precision: Precision = "auto",
     report: Callable[[str], None] = lambda _: None,
     engine: Engine = "auto",
-    fast: bool = False,
 ) -> Choice:
     """Return what these names stand for; nothing is loaded.
 
-    fast: it will run without its UNet.
     report: called with a sentence for each better model that "auto" passes over because it is damaged, or
     takes minutes for a frame on this device, and for a GPU that cannot be used.
     Raises ModelNotFoundError or CheckpointError.
@@ -102,7 +100,7 @@ def choose_model(
     device_name = "cpu"
     if not is_onnx and (engine, device) != ("vulkan", "auto"):
         device_name = choose_device_name(device, report)
-    if wants_vulkan(bundle, device, device_name, precision, engine, fast):
+    if wants_vulkan(bundle, device, device_name, precision, engine):
         problem = find_gpu_problem()
         if problem is None:
             return Choice(bundle, "cpu", "fp32", "vulkan", half=precision != "fp32")
@@ -111,7 +109,7 @@ def choose_model(
     engine = "auto" if engine == "vulkan" else engine
     if is_onnx:
         return choose_for_onnx(bundle, device, precision, engine)
-    return choose_without_vulkan(bundle, device_name, precision, report, engine, fast)
+    return choose_without_vulkan(bundle, device_name, precision, report, engine)
 
 
 def runs_on_vulkan(bundle: Bundle) -> bool:
@@ -120,29 +118,23 @@ def runs_on_vulkan(bundle: Bundle) -> bool:
     return is_feedforward or bundle.config.kind == ONNX or (bundle.kind.has_backends and bundle is not NO_MODEL)
 
 
-def wants_vulkan(
-    bundle: Bundle, device: str, device_name: str, precision: Precision, engine: Engine, fast: bool
-) -> bool:
+def wants_vulkan(bundle: Bundle, device: str, device_name: str, precision: Precision, engine: Engine) -> bool:
     """Return whether the names stand for Vulkan. Raises ModelNotFoundError if it is named for what it cannot run."""
     has_provider = bundle.config.kind == ONNX and engine == "auto" and gpu_providers()
     if has_provider or bundle is NO_MODEL:
         return False
     covered = runs_on_vulkan(bundle)
-    preferred = preferred_engine(engine, device_name, covered, fast, allow_gpu=device == "auto")
+    preferred = preferred_engine(engine, device_name, covered, allow_gpu=device == "auto")
     return preferred == "vulkan" and choose_engine(engine, preferred, device_name, precision, covered) == "vulkan"
 
 
 def choose_without_vulkan(
-    bundle: Bundle, device_name: str, precision: Precision, report: Callable[[str], None], engine: Engine, fast: bool
+    bundle: Bundle, device_name: str, precision: Precision, report: Callable[[str], None], engine: Engine
 ) -> Choice:
     """Choose between the kernel and torch, and their precision."""
     kind = bundle.kind
     covered = kind.has_backends
-    if engine.startswith("openvino"):
-        usable = device_name == "cpu" and precision in ("auto", "fp32") and find_kernel()
-        engine = "kernel" if usable else "torch"
-        report(f"note: the OpenVINO backend is retired; --engine {engine} runs in its place")
-    preferred = preferred_engine(engine, device_name, covered, fast, allow_gpu=False)
+    preferred = preferred_engine(engine, device_name, covered, allow_gpu=False)
     if not kind.is_diffusion and engine == "auto":
         preferred = "auto"  # `bench --tune` measured lite
     # of the generators only a cascade's: its step hardly multiplies errors, and it adds a small correction
@@ -212,7 +204,6 @@ def model_for_factor(
     options: UpscaleOptions,
     device: str = "auto",
     precision: Precision = "auto",
-    engine: Engine = "auto",
 ) -> str:
     """Return the model that runs for a name at an upscale factor; only an automatic name changes.
 
@@ -220,16 +211,14 @@ def model_for_factor(
     """
     if (pair := automatic_models(name, device)) is None:
         return name
-    return choose_between(name, pair[1], factor, options, precision, engine)
+    return choose_between(name, pair[1], factor, options, precision)
 
 
-def choose_between(
-    one_step: str, compact: str, factor: float, options: UpscaleOptions, precision: Precision, engine: Engine
-) -> str:
+def choose_between(one_step: str, compact: str, factor: float, options: UpscaleOptions, precision: Precision) -> str:
     """Return the better of two models. Raises ModelNotFoundError for options that need torch where it is missing."""
     for flag in set(list_latent_flags(options)) - {"--fast"}:
         require_torch(flag, "leave it out")
-    return compact if compact_suits(factor, options, precision, engine) else one_step
+    return compact if compact_suits(factor, options, precision) else one_step
 
 
 def is_partner(name: str) -> bool:
@@ -237,7 +226,7 @@ def is_partner(name: str) -> bool:
     return any(find_model(automatic).config.partner == name for automatic in AUTOMATIC)
 
 
-def compact_suits(factor: float, options: UpscaleOptions, precision: Precision, engine: Engine) -> bool:
+def compact_suits(factor: float, options: UpscaleOptions, precision: Precision) -> bool:
     """Return whether a compact model has all that is asked for, and is better."""
-    supported = precision != "mixed" and not engine.startswith("openvino") and not list_latent_flags(options)
+    supported = precision != "mixed" and not list_latent_flags(options)
     return supported and factor <= MAX_COMPACT_FACTOR

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 
 from image_core.images import factor_between
 from image_core.models.choice import choose_between
-from image_core.options import Engine, Precision, UpscaleOptions
+from image_core.options import Precision, UpscaleOptions
 from image_core.upscalers.interface import Batch, Prediction, Upscaler
 
 
@@ -17,13 +17,12 @@ class Candidates:
     one_step: str
     compact: str
     precision: Precision
-    engine: Engine
     load: Callable[[str, UpscaleOptions], tuple[Upscaler, str]]
     loaded: dict[str, Upscaler] = field(default_factory=dict)
     announcements: dict[str, str] = field(default_factory=dict)
 
     def choose(self, options: UpscaleOptions, factor: float, announce: bool) -> Upscaler:
-        name = choose_between(self.one_step, self.compact, factor, options, self.precision, self.engine)
+        name = choose_between(self.one_step, self.compact, factor, options, self.precision)
         if name not in self.loaded:
             self.loaded[name], self.announcements[name] = self.load(name, options)
         if announce and name in self.announcements:

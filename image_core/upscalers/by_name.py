@@ -75,7 +75,7 @@ def load_upscaler(
         return upscaler, announcement
 
     def load_parts(name: str, settings: UpscaleOptions | None) -> tuple[Upscaler, str]:
-        choice = choose_model(name, device, precision, report_once, engine, given.fast)
+        choice = choose_model(name, device, precision, report_once, engine)
         settings = settings or UpscaleOptions(choice.bundle.config.scale)
         prefilters = find_prefilters(choice.bundle, given.prefilter)
         capabilities = read_capabilities(choice.bundle, prefilters)
@@ -100,7 +100,7 @@ def load_upscaler(
         return upscaler, announcement
 
     if (pair := automatic_models(model, device)) is not None:
-        return AutoUpscaler(Candidates(model, pair[1], precision, engine, load_named), given, any_factor)
+        return AutoUpscaler(Candidates(model, pair[1], precision, load_named), given, any_factor)
     upscaler, announcement = load_named(model, options)
     report(announcement)
     return upscaler

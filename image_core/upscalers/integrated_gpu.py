@@ -29,7 +29,7 @@ def move_to_faster_device(model: Upscaler) -> Upscaler:
         return reload_upscaler(model, device="cpu", engine="auto", precision=precision)
     if asked is None or model.is_on_gpu or {asked["device"], asked["engine"], asked["precision"]} != {"auto"}:
         return model
-    if not runs_on_vulkan(find_model(str(asked["model"]))) or read_tuned(model.options.fast):
+    if not runs_on_vulkan(find_model(str(asked["model"]))) or read_tuned():
         return model
     gpu = find_gpu()
     if gpu is None or gpu.kind not in TIMED_KINDS:

@@ -73,7 +73,7 @@ def load_one_step(spec: LoadSpec) -> OneStepUpscaler:
         upscaler.load_for_torch = cache(partial(load_one_step, replace(spec, engine="torch")))
     else:
         check_prompt_width(upscaler, spec)
-    if not kind.is_large and (tuned := read_tuned(options.fast)):
+    if not kind.is_large and (tuned := read_tuned()):
         upscaler.planner.most_workers = tuned.workers
     return upscaler
 

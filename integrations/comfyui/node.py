@@ -21,7 +21,6 @@ MODELS = (
     "lite-x2-small",
     "lite",
     "lite-faithful",
-    "lite-cascade",
     "sd21",
 )
 PRESETS = ("none", "vhs", "dvd", "phone", "film-scan", "animation", "web", "archive", "old-film")

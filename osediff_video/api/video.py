@@ -79,8 +79,7 @@ def upscale(
     precision: "auto", "fp32", "fp16", "bf16", or "mixed": the autoencoder in bf16, the UNet in fp32.
     engine: the backend: "torch" (on `device`), "kernel" (built in, on the CPU), "vulkan" (any GPU with a Vulkan
         driver), "onnxruntime" (ONNX files), or "auto": torch on a GPU that it supports, otherwise what `bench --tune`
-        found fastest, else "vulkan" or "kernel" where they can be used. "openvino" and "openvino-int8" are former
-        names, which choose "kernel".
+        found fastest, else "vulkan" or "kernel" where they can be used.
     restart: discard the unfinished work of an earlier call.
     planned: called with the plan (size, encoder, streams, notes) before the work begins.
     report: called with messages about the model and memory fallbacks.

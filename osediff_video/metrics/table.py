@@ -49,15 +49,12 @@ class Table:
         return Table(rows, means, self.missing, self.unpaired)
 
     def as_csv(self) -> str:
-        """Return one line per image, then the mean; a field is empty where an image has no such score.
-
-        The last column repeats the first under the name of 0.1.0, for programs that go by it.
-        """
+        """Return one line per image, then the mean; a field is empty where an image has no such score."""
         text = io.StringIO()
-        writer = csv.DictWriter(text, ["image", *self.means, "picture"], lineterminator="\n")
+        writer = csv.DictWriter(text, ["image", *self.means], lineterminator="\n")
         writer.writeheader()
         for file, row in [*self.images.items(), ("mean", self.means)]:
-            writer.writerow({"image": file, "picture": file} | {name: row[name] for name in self.means if name in row})
+            writer.writerow({"image": file} | {name: row[name] for name in self.means if name in row})
         return text.getvalue()
 
 

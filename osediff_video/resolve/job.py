@@ -101,7 +101,7 @@ def resolve_at(model: AnyPath | Upscaler, job: Job, factor: float) -> ResolvedJo
         prefilters = NO_PREFILTERS
         capabilities = model.for_factor(factor).capabilities
     else:
-        name = model_for_factor(str(model), factor, job.options, job.device, job.precision, job.engine)
+        name = model_for_factor(str(model), factor, job.options, job.device, job.precision)
         bundle = find_model(name, passed_over.append, job.device)
         refuse_without_torch(bundle, job.precision, job.engine)
         prefilters = find_prefilters(bundle, job.options.prefilter)

@@ -27,6 +27,7 @@ from image_core.option_spec import OptionSpec, specs_of
 from image_core.options import UpscaleOptions
 from image_core.storage.text import parse_toml, read_text
 from osediff_video.encoding import Encoding
+from osediff_video.migrations.preset_files import migrate_preset
 from osediff_video.options import VideoOptions
 
 SHIPPED = Path(__file__).parent / "preset_files"
@@ -97,7 +98,7 @@ def read_preset(name: str | Path) -> Preset:
     except ValueError as error:
         raise PresetError(f"{path}: not readable as TOML: {error}{explain_pasted_character(text, error)}") from error
     preset, given = Preset(str(name)), dict[str, Any]()
-    for key, value in values.items():
+    for key, value in migrate_preset(values).items():
         if key in OUTSIDE_TABLES:
             if not isinstance(value, str):
                 raise PresetError(f"{path}: {key} must be a string, got {value!r:.60}")

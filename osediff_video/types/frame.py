@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
 from typing import TYPE_CHECKING, Any, cast
 
 import cv2
@@ -60,7 +59,6 @@ class Frame:
     alpha: (H, W) of the same dtype as the image, or None.
     cut: the frame begins a shot.
     settings_index: index of the `--shots` entry that applies, or None for the settings of the whole video.
-        `treatment` is an alias.
     captions: closed captions, three bytes for each pair of characters.
     original: the pixels that the frame was first made with, which `replace` hands on. The encoder takes from them
         what models lose: that a picture is grey, and values outside RGB.
@@ -101,7 +99,6 @@ class Frame:
         planes: Planes | None = None,
         pixels: Pixels | None = None,
         original: Samples | None = None,
-        treatment: int | None = None,
         damage: Controls | None = None,
         index: int = 0,
         flow: NDArray[np.float32] | None = None,
@@ -109,15 +106,12 @@ class Frame:
         boundary: bool = False,
         side: Mapping[type, Any] | None = None,
     ) -> None:
-        settings_index = settings_index if treatment is None else treatment
         pixels = image if image is not None else planes or pixels
         if pixels is None or (image is not None and planes is not None):
             raise ValueError("a frame needs either an image or planes")
         vars(self).update(pixels=pixels, original=pixels if original is None else original, pts=pts, duration=duration)
         vars(self).update(alpha=alpha, cut=cut, settings_index=settings_index, captions=captions, damage=damage)
         vars(self).update(index=index, flow=flow, flow_confidence=flow_confidence, boundary=boundary, side=side or {})
-
-    treatment = property(lambda self: self.settings_index)
 
     if TYPE_CHECKING:  # as fields, so that `replace(frame, image=...)` passes the type check
         image: ImageArray
@@ -182,10 +176,6 @@ class Frame:
             return self.pixels.quantize(bit_depth)
         is_reduced = isinstance(self.pixels, np.ndarray) and bit_depth <= 8 and get_white(self.pixels) > 255
         return scale_samples(cast(ImageArray, self.pixels), 1 / 257, cv2.CV_8U) if is_reduced else self.pixels
-
-    def fetch(self, bit_depth: int) -> Callable[[], Samples]:
-        """Return a function that calls `quantize`. Kept for programs of 0.6.0, when pictures could be on a GPU."""
-        return partial(self.quantize, bit_depth)
 
 
 def scale_samples(image: NDArray[Any], gain: float, depth: int) -> ImageArray:

@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from image_core.activity import doing, get_activity
 from image_core.arguments import AnyPath, check_arguments
+from image_core.callbacks import passing_errors
 from image_core.images import ImageArray, resize_bicubic
 from image_core.options import Precision, UpscaleOptions
 from image_core.upscalers.interface import Upscaler
@@ -27,7 +28,7 @@ from osediff_video.options import Order, VideoOptions
 from osediff_video.output_format import output_size
 from osediff_video.parsing import to_fraction
 from osediff_video.plan import VideoPlan
-from osediff_video.progress import ActivityReports, Progress, calling_back, reporting_activity
+from osediff_video.progress import ActivityReports, Progress, reporting_activity
 from osediff_video.sources.open import open_source
 from osediff_video.suffixes import ending
 from osediff_video.warmup import filter_image
@@ -112,7 +113,7 @@ def preview(
     of_video = None if is_image else video
     backend = Backend(device, precision)
     target = output / f"sample{suffix}"
-    with calling_back(progress) as call, reporting_activity(call, Progress(0, None, 0.0)) as reports:
+    with passing_errors(progress) as call, reporting_activity(call, Progress(0, None, 0.0)) as reports:
         with doing("checking the settings"):
             upscaler = load_for_job(
                 model, settings, of_video, None, backend, report, bool(video.size), source=origin, target=target

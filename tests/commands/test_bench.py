@@ -24,7 +24,7 @@ pytestmark = pytest.mark.integration
 @pytest.fixture(autouse=True)
 def own_record(tmp_path, monkeypatch):
     """Keeps what a test tunes from every other."""
-    monkeypatch.setattr(tuned, "tuned_file", lambda fast: tmp_path / "state" / f"tuned{fast:d}.json")
+    monkeypatch.setattr(tuned, "tuned_file", lambda: tmp_path / "state" / "tuned.json")
 
 
 @pytest.fixture
@@ -40,8 +40,6 @@ def test_a_model_is_counted_as_the_paper_counts():
     assert facts["parameters_m"] == facts["trained_m"] == round(sum(p.numel() for p in parameters) / 1e6, 2)
     parts = facts["gmac_512_of"]
     assert sum(parts.values()) == pytest.approx(facts["gmac_512"], abs=0.1) and min(parts.values()) > 0
-    fast = complexity.count_complexity(bundle, fast=True)
-    assert fast["gmac_512_of"] == {name: parts[name] for name in ("encode", "decode", "double")}
     first = generator.autoencoder.to_patch  # runs once for each patch
     least = first.weight.numel() * (512 / generator.autoencoder.config.skip_px) ** 2 / 1e9
     assert facts["steps"] == 1 and least < facts["gmac_512"] < 100
@@ -118,28 +116,23 @@ def test_what_cannot_run_is_refused_before_the_work(video, monkeypatch):
 
 def test_the_fastest_that_is_exact_is_written_for_later_runs(monkeypatch):
     class Fake:
-        def __init__(self, options, engine, precision="auto", **_):
-            assert options.fast == FAST[0]
+        def __init__(self, engine, precision="auto", **_):
             self.engine, self.off = engine, 0 if precision == "fp32" else {"torch": 1, "kernel": OFF[0]}[engine]
 
         def __call__(self, images):
             return [images[0] // 2 + self.off]
 
     rates = {("torch", 1): 3.0, ("torch", 2): 5.0, ("kernel", 1): 4.0, ("kernel", 2): 7.0}
-    monkeypatch.setattr(tune, "load_upscaler", lambda _, options, **named: Fake(options, **named))
+    monkeypatch.setattr(tune, "load_upscaler", lambda _, **named: Fake(**named))
     monkeypatch.setattr(tune, "measure_fps", lambda upscaler, workers: rates[upscaler.engine, workers])
     monkeypatch.setattr(tune, "cores", lambda: 2)
     monkeypatch.setattr(tune, "engines", lambda: ["torch", "kernel"])
-    OFF, FAST = [1], [False]
+    OFF = [1]
     assert tune.tune()["engine"] == "kernel" and read_tuned() == Tuned("kernel", 2)
-    FAST[0] = True
-    assert tune.tune(fast=True)["fast"] and read_tuned(fast=True) == Tuned("kernel", 2)
-    FAST[0], OFF[0] = False, 2
+    OFF[0] = 2
     said = []
     assert tune.tune(report=said.append)["tried_fps"] == {"torch 1": 3.0, "torch 2": 5.0}
-    assert read_tuned() == Tuned("torch", 2) != read_tuned(fast=True) and any(
-        "2 code values" in sentence for sentence in said
-    )
+    assert read_tuned() == Tuned("torch", 2) and any("2 code values" in sentence for sentence in said)
 
 
 def test_a_peer_that_is_missing_is_one_line(monkeypatch):
@@ -152,7 +145,7 @@ def test_a_peer_that_is_missing_is_one_line(monkeypatch):
 def test_the_command_hands_on_what_was_asked(video, monkeypatch):
     calls = []
     monkeypatch.setattr(measure, "bench", lambda *words, **named: calls.append((words, named)) or {"a": {"b": 1}})
-    monkeypatch.setattr(tune, "tune", lambda model, fast, **_: calls.append((model, fast)) or {"engine": "torch"})
+    monkeypatch.setattr(tune, "tune", lambda model, **_: calls.append(model) or {"engine": "torch"})
     words = [
         "--against",
         "plain",
@@ -164,19 +157,18 @@ def test_the_command_hands_on_what_was_asked(video, monkeypatch):
         "bf16",
         "--engine",
         "torch",
-        "--fast",
     ]
     assert json.loads(run("bench", video, "--model", "lite-faithful", *words, "--json")) == {"a": {"b": 1}}
     (named,), given = calls[0]
     assert named == "lite-faithful" and given.pop("report")
     assert given == {
         "source": video, "against": ("plain",), "rounds": 2, "device": "cpu", "precision": "bf16", "engine": "torch",
-        "fast": True, "frames": None, "peer_frames": None, "span_file": None,
+        "frames": None, "peer_frames": None, "span_file": None,
     }  # fmt: skip
     assert run("bench").split() == ["a", "b", "1"]
-    assert run("bench", "--tune").split() == ["engine", "torch"] and calls[-1] == ("lite", False)
-    run("bench", "--tune", "--model", "lite-faithful", "--fast")
-    assert calls[-1] == ("lite-faithful", True)
+    assert run("bench", "--tune").split() == ["engine", "torch"] and calls[-1] == "lite"
+    run("bench", "--tune", "--model", "lite-faithful")
+    assert calls[-1] == "lite-faithful"
     assert "--tune measures by itself" in run("bench", video, "--tune", code=2)
 
 

@@ -59,9 +59,8 @@ def test_help_is_short_and_help_all_is_complete():
     assert len(brief.splitlines()) <= 60 and "--help-all" in brief and "--realtime" not in brief
     assert all(f"  --{name} " in brief for name in ("size", "denoise", "deblur", "dehalo", "deblock", "crop"))
     upscale = next(context for context in ALL if context.info_name == "upscale")
-    assert all(one.opts[-1] in full for one in options(upscale) if not one.hidden)
-    assert {one.opts[-1] for one in options(upscale) if one.hidden} == {"--fast", "--lora-scale"}
-    assert "openvino" not in full and all(f" --{name} " in brief for name in ("interpolate", "aspect", "verbose"))
+    assert all(one.opts[-1] in full for one in options(upscale))
+    assert all(f" --{name} " in brief for name in ("interpolate", "aspect", "verbose"))
     assert {flag for context in ALL for one in options(context) for flag in one.opts} >= COMMON - {
         "--help",
         "--help-all",

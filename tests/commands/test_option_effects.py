@@ -61,7 +61,6 @@ def test_what_decides_no_pixel_of_an_image_arrives(photo, tiny_bundle, tmp_path)
     assert "batch" in run("image", photo, "-o", target, "--model", model, "--batch", "0", code=2)
     assert "'cuda:7' cannot be used" in run("image", photo, "-o", tmp_path / "x.png", "--device", "cuda:7", code=1)
     assert "tag" in run("image", photo, "-o", tmp_path / "x.png", "--model", model, "--prompt-mode", "tags", code=1)
-    assert "use --model lite" in run("image", photo, "-o", tmp_path / "x.png", "--model", model, "--fast", code=1)
     words = ["--model", model, "--engine", "vulkan"]
     assert "architecture" in run("image", photo, "-o", tmp_path / "x.png", *words, code=1)
     facts = json.loads(run("image", photo, "-o", tmp_path / "j.png", "--model", model, "--json").splitlines()[-1])
@@ -69,8 +68,7 @@ def test_what_decides_no_pixel_of_an_image_arrives(photo, tiny_bundle, tmp_path)
     sized = by_command(photo, tmp_path / "s.png", model, "--size", "100x90")
     expected = upscale_image(np.asarray(Image.open(photo)), model=str(model), size="100x90")
     assert sized.shape == (90, 100, 3) and np.array_equal(sized, expected)
-    fast, other = by_command(photo, tmp_path / "f.png", "lite", "--fast"), by_command(photo, tmp_path / "o.png", "lite")
-    assert fast.shape == other.shape and not np.array_equal(fast, other)
+    other = by_command(photo, tmp_path / "o.png", "lite")
     assert other.shape == plain.shape and not np.array_equal(other, plain)
 
 
@@ -110,7 +108,7 @@ def unchanged(moving, tmp_path_factory):
 @pytest.mark.parametrize(
     "words",
     ["--start 0.1", "--end 0.2", "--temporal off", "--temporal-strength 0.2", "--size 300x100", "--scale 1.5",
-     "--strength 0.3", "--adaptive", "--color-fix adain", "--keep-tones", "--fast", "--codec x265", "--crf 40",
+     "--strength 0.3", "--adaptive", "--color-fix adain", "--keep-tones", "--codec x265", "--crf 40",
      "--preset ultrafast", "--pix-fmt yuv444p", "--encoder-option g=2"],
 )  # fmt: skip
 @pytest.mark.sample(6)

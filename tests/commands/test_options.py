@@ -68,7 +68,7 @@ SHARED = {
     "--crop": Row(["--crop", "16x8+2+2"], video("crop", "16x8+2+2")),
     "--model": Row(["--model", "other"], {"load.model": "other"}),
     "--device": Row(["--device", "cuda:1"], {"load.device": "cuda:1"}),
-    "--engine": Row(["--engine", "openvino"], {"load.engine": "openvino"}),
+    "--engine": Row(["--engine", "kernel"], {"load.engine": "kernel"}),
     "--precision": Row(["--precision", "bf16"], {"load.precision": "bf16"}),
     "--size": Row(["--size", "300x100"], video("size", "300x100") | {"load.any_factor": True}),
     "--start": Row(["--start", "1:02.5"], video("start_s", Fraction(125, 2))),
@@ -171,8 +171,6 @@ def test_every_shared_option_reaches_the_library(command, monkeypatch):
             changes = {"run.scale" if key == f"{MODEL_CALL}.scale" else key: value for key, value in changes.items()}
             changes = {key: value for key, value in changes.items() if not key.startswith(MODEL_CALL)}
             changes.pop("load.any_factor", None)
-            if option == "--fast":  # which has an engine of its own, as it was measured
-                changes["load.fast"] = True
         changed = difference(before, after)
         if command in ("upscale", "plan"):  # what is planned has the same scale
             assert changed.pop("run.scale", None) == changed.get(f"{MODEL_CALL}.scale")
@@ -228,7 +226,7 @@ def test_options_for_workers_reach_the_library(monkeypatch):
         (["--model", "other"], {"run.model": "other"}),
         (["--device", "cpu"], {"run.device": "cpu"}),
         (["--precision", "bf16"], {"run.precision": "bf16"}),
-        (["--engine", "openvino"], {"run.engine": "openvino"}),
+        (["--engine", "kernel"], {"run.engine": "kernel"}),
         (["--crf", "40"], {"run.encoding.crf": 40.0}),
         (["--temporal", "off"], {"run.options.temporal": "off"}),
     ):

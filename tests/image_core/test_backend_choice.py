@@ -1,4 +1,4 @@
-"""A backend is chosen by name, else by what was measured here. The names of OpenVINO choose the kernel."""
+"""A backend is chosen by name, else by what was measured here."""
 
 import pytest
 
@@ -6,30 +6,21 @@ from image_core.engines import tuned
 from image_core.engines.tuned import Tuned, read_tuned, write_tuned
 from image_core.models.choice import choose_model
 from image_core.storage.sealed import read_sealed, write_sealed
-from osediff_video import UpscaleOptions, load_upscaler, upscale
+from osediff_video import load_upscaler, upscale
 from tests.support.tiny_compact import pan, write_clip
 
 pytestmark = pytest.mark.integration
 
 
 def test_a_measurement_holds_on_its_own_machine_alone(tmp_path, monkeypatch):
-    monkeypatch.setattr(tuned, "tuned_file", lambda fast: tmp_path / f"tuned{fast:d}.json")
+    monkeypatch.setattr(tuned, "tuned_file", lambda: tmp_path / "tuned.json")
     write_tuned(Tuned("torch", 1))
-    assert [choose_model("lite", "cpu", "fp32", fast=fast).engine for fast in (False, True)] == ["torch", "kernel"]
+    assert choose_model("lite", "cpu", "fp32").engine == "torch"
     assert load_upscaler("lite", device="cpu").planner.most_workers == 1
-    assert load_upscaler("lite", UpscaleOptions(fast=True), device="cpu").planner.most_workers is None
     monkeypatch.setattr(tuned, "processor", lambda: "another")
     assert read_tuned() is None
-    (tmp_path / "tuned0.json").write_text("{}")
+    (tmp_path / "tuned.json").write_text("{}")
     assert read_tuned() is None
-
-
-@pytest.mark.parametrize("engine", ["openvino", "openvino-int8"])
-@pytest.mark.parametrize(("precision", "expected"), [("auto", "kernel"), ("bf16", "torch")])
-def test_the_names_of_openvino_still_run(engine, precision, expected):
-    notes = []
-    assert choose_model("lite", "cpu", precision, notes.append, engine).engine == expected
-    assert "OpenVINO" in notes[0]
 
 
 @pytest.mark.parametrize(
@@ -52,4 +43,4 @@ def test_a_job_that_openvino_began_goes_on(model, tmp_path):
     values = read_sealed(manifest := tmp_path / "out.mkv.osediff" / "manifest.json")
     values["settings"]["model"], values["computation"]["kernel"], values["program"] = model, "none", "0.4.0"
     write_sealed(manifest, values)
-    assert upscale(clip, target, model="lite", device="cpu", engine=model.split()[3]).resumed == 24
+    assert upscale(clip, target, model="lite", device="cpu").resumed == 24

@@ -113,17 +113,6 @@ def test_the_embedded_models_keep_their_promises(name):
     assert (flat - 0.3).abs().max() < 0.02
 
 
-@pytest.mark.parametrize("name", ["lite-cascade", "Lite-Cascade"])
-def test_lite_cascade_is_a_name_for_lite(name):
-    assert find_model(name) == find_model("lite")
-
-
-def test_an_installed_model_keeps_the_name_of_an_alias(tiny_bundle, tmp_path, monkeypatch):
-    monkeypatch.setattr("image_core.models.catalogue.models_folder", lambda: tmp_path)
-    shutil.copytree(tiny_bundle.path, tmp_path / "lite-cascade")
-    assert find_model("lite-cascade").config.name == "tiny"
-
-
 def test_the_embedded_model_reads_no_prompts():
     with pytest.raises(CheckpointError, match="stored prompts"):
         Prompts(find_model("lite"))("a cat")

@@ -172,7 +172,7 @@ def test_other_files_are_refused(tmp_path, capsys, content, reason):
 @pytest.mark.parametrize("options", [{"prompt": "a cat"}, {"guidance": 2.0}, {"fast": True}, {"compile": True}])
 def test_what_it_does_not_have_is_refused(model, options):
     name = next(iter(options))
-    with pytest.raises(CheckpointError, match=f"does not support --{name}"):
+    with pytest.raises(CheckpointError, match=f"does not support (--)?{name}"):
         load_upscaler(str(model), UpscaleOptions(**options))
 
 

@@ -8,13 +8,13 @@ import torch
 from image_core.color import TONE_BLOCK_PX
 from image_core.device.memory import Planner, Workload
 from image_core.errors import CheckpointError
-from image_core.generator import predict_clean
 from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.local_strength.degradation import measure_degradation_of_image
 from image_core.models.load_generator import load_generator
 from image_core.models.official import import_official
 from image_core.options import UpscaleOptions
 from image_core.prompts.embedding import Prompts
+from image_core.step import predict_clean
 from image_core.upscalers.load import load_bundle
 from tests.support.colors import keep_tones, tones
 from tests.support.tiny_lite import sample_images, upscaler

@@ -233,7 +233,7 @@ def test_flags_that_the_processor_denies_do_not_count(monkeypatch):
 
 
 def test_auto_takes_it_for_float32_and_where_it_was_measured_to_be_fastest(monkeypatch, tmp_path):
-    monkeypatch.setattr(tuned, "tuned_file", lambda fast: tmp_path / f"{fast}.json")
+    monkeypatch.setattr(tuned, "tuned_file", lambda: tmp_path / "tuned.json")
     chosen = choose_model("lite", "cpu", "fp32")
     assert chosen.engine == "kernel" and "kernel" in str(chosen)
     assert choose_model("lite", "cpu", "bf16").engine == "torch"
@@ -246,7 +246,7 @@ def test_auto_takes_it_for_float32_and_where_it_was_measured_to_be_fastest(monke
     assert choose_model("lite", "cpu", "fp32").engine == "kernel"
     write_tuned(Tuned("kernel", 1))
     chosen = choose_model(plain, "cpu")
-    assert (chosen.engine, chosen.precision) == ("kernel", "fp32") and choose_model(plain, "cpu", fast=True) != chosen
+    assert (chosen.engine, chosen.precision) == ("kernel", "fp32")
     with pytest.raises(ModelNotFoundError, match="computes in fp32"):
         choose_model("lite", "cpu", "bf16", engine="kernel")
 

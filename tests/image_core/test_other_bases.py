@@ -8,13 +8,13 @@ import torch
 from safetensors.torch import load_file, save_file
 
 from image_core.errors import CheckpointError
-from image_core.generator import predict_clean
 from image_core.lora import add_lora, unet_targets
 from image_core.models.base import check_base, load_unet, load_vae
 from image_core.models.load_generator import load_generator
 from image_core.models.official import import_official
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.text_encoder import TextEncoder
+from image_core.step import predict_clean
 from tests.support.tiny_models import SCHEDULER, write_sd1_base, write_weights
 
 IMAGE = torch.rand(1, 3, 64, 64, generator=torch.Generator().manual_seed(0)) * 2 - 1

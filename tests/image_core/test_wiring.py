@@ -17,10 +17,11 @@ from image_core.device.workers import WorkerLayout, Workers
 from image_core.engines.interface import Step
 from image_core.engines.torch import TorchEngine
 from image_core.errors import CheckpointError, NotFiniteError
-from image_core.generator import KLAutoencoder, predict_clean
+from image_core.generator import KLAutoencoder
 from image_core.models.published import OSEDIFF
 from image_core.options import UpscaleOptions
 from image_core.prompts.embedding import Prompts
+from image_core.step import predict_clean
 from image_core.upscalers.interface import Batch, Request
 from image_core.upscalers.load import load_bundle
 from image_core.upscalers.load_one_step import BYTES_PER_PIXEL

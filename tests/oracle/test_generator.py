@@ -13,7 +13,6 @@ from diffusers import AutoencoderKL, UNet2DConditionModel
 from PIL import Image
 
 from cli.main import cli
-from image_core.generator import predict_clean
 from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.lora import add_lora, unet_targets, vae_targets
 from image_core.models.load_generator import load_generator
@@ -22,6 +21,7 @@ from image_core.models.single_file import SD21_SETTINGS
 from image_core.options import AsPublished, UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.text_encoder import TextEncoder
+from image_core.step import predict_clean
 from image_core.upscalers.as_published import fix_colors_as_published, prepare, round_down, upscale_as_published
 from image_core.upscalers.load import load_bundle
 from tests.support.colors import adain, wavelet

@@ -60,11 +60,12 @@ def unpack_queue(release, home):
     return queue
 
 
-def test_the_queue_and_the_settings_of_0_10_0_are_kept(chromium, home):
-    unpack_queue("0.10.0", home)
+@pytest.mark.parametrize("release", ["0.10.0", "0.11.0"])
+def test_the_queue_and_the_settings_of_a_release_are_kept(chromium, home, release):
+    unpack_queue(release, home)
     for place in (home / MEMORY, home / PRESET):
         place.parent.mkdir(parents=True, exist_ok=True)
-        shutil.copyfile(ROOT / "tests/releases/0.10.0/settings" / place.name, place)
+        shutil.copyfile(ROOT / "tests/releases" / release / "settings" / place.name, place)
 
     with running_gui(home, home / "elsewhere") as address, looking(chromium, address) as page:
         shown_in(page.locator("#queue-count"), "3 done", LONG_MS)

@@ -9,14 +9,16 @@ import pytest
 from PIL import Image
 
 from cli.web_ui.actions import Actions, controls_from
+from cli.web_ui.entries import Entry, read_entry, write_entry
 from cli.web_ui.facts import settings_of, setup_facts, shortened
 from cli.web_ui.folders import make_folders
 from cli.web_ui.form import control_name, form
-from cli.web_ui.queue import Entry, Queue, read_entry, write_entry
+from cli.web_ui.queue import Queue
 from cli.web_ui.request import Request
 from cli.web_ui.wording import add_hint, reworded
 from osediff_video import OseDiffError, option_specs, preset_names, read_preset
 from tests.support.media_files import write_video
+from tests.support.web_ui_plans import describe_plan
 
 ROOT = Path(__file__).parents[2]
 
@@ -101,14 +103,16 @@ def test_the_flag_of_every_control_gets_a_hint():
 
 
 def test_what_the_codec_or_the_source_lacks_is_disabled_and_left_out(actions):
-    facts = actions.inspect("in.mp4", controls_from({"codec": "ffv1", "container": ".mkv", "crf": "20", "size": "x2"}))
+    facts = describe_plan(
+        actions, "in.mp4", controls_from({"codec": "ffv1", "container": ".mkv", "crf": "20", "size": "x2"})
+    )
     options = "bitrate", "preset", "keep_rotation", "detail_every", "fidelity", "face_strength", "force_color"
     assert facts["disabled"].keys() == {"crf", *(f"options.{name}" for name in options)}
     assert "--crf" not in facts["command"] and not facts["warnings"] and facts["model"] == "lite-x2"
     disabled = actions.check(controls_from({"model": "lite", "strength": 0}))["disabled"]
     assert disabled.keys() == {"options.adaptive", "options.fidelity", "options.face_strength", "options.force_color"}
     Image.new("RGB", (24, 16)).save(actions.folders.output / "in.gif", append_images=[Image.new("RGB", (24, 16), 99)])
-    assert actions.inspect("in.gif", controls_from({}))["disabled"].keys() >= {"deinterlace", "codec", "crf"}
+    assert describe_plan(actions, "in.gif", controls_from({}))["disabled"].keys() >= {"deinterlace", "codec", "crf"}
 
 
 def test_the_small_installation_offers_lite_and_model_files(actions, monkeypatch):
@@ -116,7 +120,7 @@ def test_the_small_installation_offers_lite_and_model_files(actions, monkeypatch
     monkeypatch.setitem(sys.modules, "torch", None)
     offered = {value for _, value in setup_facts(actions.folders, 1)["models"]}
     assert "auto" in offered and any(name.endswith(".pth") for name in offered)
-    facts = actions.inspect("in.mp4", controls_from({"size": "x4"}))
+    facts = describe_plan(actions, "in.mp4", controls_from({"size": "x4"}))
     assert facts["model"] == "lite"
 
 

@@ -13,6 +13,7 @@ from tests.support.media_files import write_video
 from tests.support.woven import as_film, moments, write_woven
 
 routes = pytest.importorskip("cli.web_ui.routes")
+middleware = pytest.importorskip("cli.web_ui.middleware")
 
 
 @pytest.fixture
@@ -40,7 +41,7 @@ def test_a_path_may_be_quoted_or_begin_with_a_tilde(folders, tmp_path, words):
     ],
 )
 def test_a_proxy_is_accepted_or_told_what_to_send(headers, status):
-    answer = routes.refusal({name.encode(): value.encode() for name, value in headers.items()}, is_local=True)
+    answer = middleware.refusal({name.encode(): value.encode() for name, value in headers.items()}, is_local=True)
     assert answer is None if status is None else answer.status_code == status and b'"error": "' in answer.body
 
 

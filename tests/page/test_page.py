@@ -3,7 +3,6 @@
 import asyncio
 import itertools
 import os
-import shlex
 import socket
 import time
 from fractions import Fraction
@@ -17,7 +16,7 @@ from cli.main import cli
 from cli.model_options import image_options
 from cli.units import clock, size_of
 from cli.video_options import encoding, video_options
-from cli.web_ui.actions import Actions, Controls, command_of, controls_from
+from cli.web_ui.actions import Actions, Controls, controls_from
 from cli.web_ui.browsing import open_path
 from cli.web_ui.facts import estimate_of, settings_of
 from cli.web_ui.folders import make_folders
@@ -39,11 +38,12 @@ from osediff_video import (
 )
 from osediff_video.images.image_file import ImageFile, write_image
 from tests.support.media_files import sample_image, write_video
+from tests.support.web_ui_plans import describe_plan
 
 
 def parsed(request):
     """What the command's own parser makes of the words."""
-    name, *words = shlex.split(command_of(request))[1:]
+    name, *words = request.words()[1:]
     command = cli.get_command(click.Context(cli), name)
     values = dict(command.make_context(name, words).params)
     model = values["model"]
@@ -88,7 +88,7 @@ def test_the_command_shown_asks_for_what_the_page_does(name, tmp_path):
 
 def test_the_command_for_an_image_is_that_for_images():
     request = Request("/in.png", "/out.png", is_image=True, size="x3", strength=0.5, steadiness=0, crf=3.0)
-    assert command_of(request) == "osediff-video image /in.png -o /out.png --scale 3 --strength 0.5"
+    assert " ".join(request.words()) == "osediff-video image /in.png -o /out.png --scale 3 --strength 0.5"
 
 
 @pytest.fixture
@@ -138,11 +138,11 @@ def actions(folders, tmp_path):
 @pytest.mark.integration
 def test_a_source_is_looked_at_planned_and_queued(actions, tmp_path):
     write_video(tmp_path / "films" / "in.mp4", [512 * n for n in range(100)], size=(16, 24), sound_from=Fraction(0))
-    facts = actions.inspect("in.mp4", Controls(size="x2"))
+    facts = describe_plan(actions, "in.mp4", Controls(size="x2"))
     assert (facts["source_format"], facts["output_format"]) == ("24x16, H.264, 0:04", "48x32, H.264 MP4, 25\u00a0fps")
     assert facts["streams"][1] == ("Audio", "aac is copied")
     assert facts["timeline"] == {"duration": 4.0, "start": 1.3, "end": 2.3}
-    other = actions.inspect("in.mp4", controls_from({"codec": "ffv1", "container": ".mkv", "strength": "0.5"}))
+    other = describe_plan(actions, "in.mp4", controls_from({"codec": "ffv1", "container": ".mkv", "strength": "0.5"}))
     assert other["name"] == "in_96x64.mkv" and other["command"].endswith("--size auto --strength 0.5 --codec ffv1")
     entry = actions.add("in.mp4", Controls(size="x2", only_stretch=True, start=1.0, end=2.5, name="part.mkv"))
     assert entry.request.target == str(tmp_path / "out" / "part.mkv") and (entry.request.start, entry.request.end) == (
@@ -243,7 +243,7 @@ def test_every_option_of_gui_reaches_the_page(tmp_path, monkeypatch):
 
 def test_an_image_is_looked_at_as_one(actions, tmp_path):
     write_image(tmp_path / "films" / "in.png", ImageFile(sample_image(0, 16, 24)))
-    facts = actions.inspect("in.png", Controls(image_format=".jpg", container=".mkv"))
+    facts = describe_plan(actions, "in.png", Controls(image_format=".jpg", container=".mkv"))
     assert facts["is_image"] and "timeline" not in facts and facts["name"] == "in_96x64.jpg"
     assert (facts["source_format"], facts["output_format"]) == ("24x16, PNG", "96x64, JPG")
 

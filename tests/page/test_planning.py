@@ -27,7 +27,7 @@ def test_the_preview_has_the_settings_of_the_queued_job(tmp_path, controls):
     write_video(tmp_path / "tape.mkv", [0, 512], size=(576, 720), codec="ffv1")
     queue = Queue(tmp_path / "queue", print)
     planner = Planner(Actions(make_folders((tmp_path,), None, tmp_path / "uploads"), queue))
-    file = {"source": "tape.mkv", "controls": controls, "automatic": True}
+    file = {"source": "tape.mkv", "controls": controls}
     previewed = planner.look(file).task
     assert Start(planner, "ask").add([file]) == {"errors": []}
     (entry,) = queue.listed()
@@ -43,7 +43,7 @@ def test_the_plan_names_the_result_as_seen_from_the_chosen_output_folder(tmp_pat
     write_video(tmp_path / "clip.mp4", [0, 512])
     (tmp_path / "usb").mkdir()
     planner = Planner(Actions(make_folders((tmp_path,), None, tmp_path / "uploads"), Queue(tmp_path / "queue", print)))
-    file = {"source": "clip.mp4", "controls": {"folder": "usb"}, "automatic": True}
+    file = {"source": "clip.mp4", "controls": {"folder": "usb"}}
     assert Path(planner.inspect(file)["place"]) == Path("Restored/clip.mp4")
 
 

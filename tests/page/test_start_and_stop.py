@@ -41,7 +41,7 @@ def test_of_two_starts_at_once_one_serves_and_the_other_opens_it(home, tmp_path)
 def test_ctrl_c_during_a_preview_prints_nothing_and_answers_the_browser(home):
     shutil.copy(ROOT / "samples/birthday.mp4", home)
     controls = {"size": "x8", "options.slow_motion": "8"}  # minutes of work, which nobody must wait for
-    body = json.dumps({"source": "birthday.mp4", "controls": controls, "automatic": True, "client": "tab"})
+    body = json.dumps({"source": "birthday.mp4", "controls": controls, "client": "tab"})
     with socket.socket() as connection:
         with running_gui(home, home) as address:
             connection.connect(("127.0.0.1", urlsplit(address).port))

@@ -56,7 +56,7 @@ def automatic_choice():
     for words, model in (
         (f"upscale clip.mp4 {CROP} --end 0.2", "lite"),
         (f"upscale clip.mp4 {CROP} --end 0.2 --size auto", "lite"),
-        (f"upscale clip.mp4 {CROP} --end 0.2 --detail-every 1 --fast --keep-tones -o every.mp4", "lite"),
+        (f"upscale clip.mp4 {CROP} --end 0.2 --detail-every 1 --strength 0 --keep-tones -o every.mp4", "lite"),
         (f"upscale clip.mp4 {CROP} --end 0.2 --preset-file archive --scale 4 -o faithful.mp4", "lite-faithful"),
         (f"preview clip.mp4 {CROP} --seconds 0.2 -o preview_x4.mp4", "lite"),
         (f"still clip.mp4 {CROP} --at 0.5 --model auto -o auto.png", "lite"),
@@ -114,8 +114,9 @@ def web_ui():
     assert setup_facts(folders, 1)["presets"]
     with working(folders, carry_out) as (actions, views):
         for source in ("x1.mp4", "frame.png"):
-            assert actions.inspect(source, controls)["restoration"]
-            assert views.preview(looked := actions.look(source, controls), controls, "tab")["after"]
+            looked = actions.look(source, controls)
+            assert actions.restoration(looked)
+            assert views.preview(looked, controls, "tab")["after"]
             assert carry_out(looked.request, lambda _: None).ok
 
 

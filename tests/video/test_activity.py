@@ -7,7 +7,7 @@ import pytest
 
 from image_core.activity import announce, doing, listening
 from image_core.errors import MediaError
-from osediff_video import Encoding, Listener, Runner, Task, preview, upscale
+from osediff_video import Encoding, preview, upscale
 from osediff_video.media.probe import probe
 from osediff_video.prefetch import prefetch
 from tests.support.media_files import write_video
@@ -87,21 +87,15 @@ def test_progress_stops_a_job_within_a_clip_from_the_callers_thread(source):
 
 
 @pytest.mark.integration
-def test_a_callback_of_an_earlier_release_may_divide_by_frames(source, folder):
-    class Dividing(Listener):
-        def show_progress(self, _, progress):
-            divide(progress)
-
+def test_an_error_of_a_callback_reaches_the_caller_from_a_report_of_activity(source, folder):
     def divide(state):
-        shares.append((state.frames / state.total, state.elapsed_s / state.frames))
+        if state.activity:
+            raise ZeroDivisionError
 
-    shares = []
-    model = TonedClips()
-    task = Task(source, source.with_name("out.mkv"), model=model, options=model.options)
-    assert Runner(listener=Dividing()).run(task).state == "done"
-    assert preview(source, folder, model=PlainResize(2), at_s=0, progress=divide).frames == 12
     with pytest.raises(ZeroDivisionError):
-        upscale(source, model=model, progress=lambda _: 1 / 0)
+        upscale(source, model=TonedClips(), progress=divide)
+    with pytest.raises(ZeroDivisionError):
+        preview(source, folder, model=PlainResize(2), at_s=0, progress=divide)
 
 
 @pytest.mark.integration

@@ -46,7 +46,7 @@ def plug_in(monkeypatch, tmp_path):
         monkeypatch.setattr(gpus, "start_drivers", lambda: None)
         monkeypatch.setattr(gpus, "get_probe", lambda: Probe(list_devices()))
 
-    monkeypatch.setattr(tuned, "tuned_file", lambda fast=False: tmp_path / f"tuned-{fast}.json")
+    monkeypatch.setattr(tuned, "tuned_file", lambda: tmp_path / "tuned.json")
     monkeypatch.setattr("image_core.device.choice.may_have_gpu", lambda: False)
     return set_gpus
 

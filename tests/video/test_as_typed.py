@@ -5,7 +5,7 @@ from fractions import Fraction
 
 import pytest
 
-from cli.jobs.typed import as_meant, number_words, renamed
+from cli.jobs.typed import as_meant, number_words
 from image_core.errors import MediaError
 from image_core.storage.text import parse_toml, read_text
 from osediff_video.parsing import parse_rate, parse_size, parse_time
@@ -80,11 +80,6 @@ def test_names_of_files(tmp_path, monkeypatch):
         '"a cat"': '"a cat"', "a~b": "a~b", "100%.mp4": "100%.mp4",
     }  # fmt: skip
     assert {word: as_meant(word) for word in words} == words
-
-
-def test_options_of_earlier_releases():
-    arguments, notes = renamed(["--out=a", "--draws", "4", "--seed=1", "b"], {"--out": "--output", "--draws": None})
-    assert arguments == ["--output=a", "--seed=1", "b"] and len(notes) == 2
 
 
 @pytest.mark.parametrize("encoding", ENCODINGS)

@@ -6,7 +6,8 @@ import torch
 from torch import Tensor, nn
 
 from image_core.autoencoder import LiteAutoencoder
-from image_core.generator import Generator, KLAutoencoder, predict_clean
+from image_core.generator import Generator, KLAutoencoder
+from image_core.step import predict_clean
 
 
 class Restorer(nn.Module):

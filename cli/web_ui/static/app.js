@@ -27,7 +27,7 @@ let lacksOutput = false;
 const controlsOf = (one) => ({
   ...getSettings(one), folder: workspace.getOutput(), name: one.name ?? '', only_stretch: Boolean(one.trim), start: one.start, end: one.end,
 });
-const requestOf = (one) => ({ source: one.source, controls: controlsOf(one), fixed: getSettings(one).fixed, automatic: true, client });
+const requestOf = (one) => ({ source: one.source, controls: controlsOf(one), fixed: getSettings(one).fixed, client });
 /** A preview of another part or shape of the frame gives way to the source, on which the crop is drawn. */
 const framingOf = () => JSON.stringify([getSettings(file).crop, getSettings(file)['options.aspect']]);
 /** Everything that a preview and its estimate depend on. A comparison of models does not depend on the chosen one. */

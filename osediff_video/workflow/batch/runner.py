@@ -10,11 +10,11 @@ from av import FFmpegError
 
 from image_core.activity import doing
 from image_core.arguments import check_arguments
+from image_core.callbacks import passing_errors
 from image_core.errors import OseDiffError, OutputError
 from image_core.upscalers.interface import Upscaler
 from osediff_video.job.awake import staying_awake
 from osediff_video.parsing import parse_size
-from osediff_video.progress import calling_back
 from osediff_video.target import TargetExistsError, create_folder
 from osediff_video.workflow.batch.images import ImageWork
 from osediff_video.workflow.batch.listener import Listener
@@ -113,7 +113,7 @@ class Runner:
         if checked.state != "planned":
             return checked
         task = checked.task
-        with calling_back(partial(self.listener.show_progress, task)) as progress:
+        with passing_errors(partial(self.listener.show_progress, task)) as progress:
             try:
                 if task.creates_folder:
                     create_folder(task.place.parent)

@@ -17,17 +17,12 @@ COUNTED_PX = 512
 """Multiplications are counted at this size, as the table of the paper has them."""
 
 
-def count_complexity(bundle: Bundle, fast: bool = False) -> dict[str, Any]:
-    """Return the columns of the paper's table of efficiency: parameters, those that are trained, steps, GMAC.
-
-    fast: the multiplications are counted without the UNet.
-    """
+def count_complexity(bundle: Bundle) -> dict[str, Any]:
+    """Return the columns of the paper's table of efficiency: parameters, those that are trained, steps, GMAC."""
     if bundle.config.kind == COMPACT:
         return compact_size(bundle)
     generator = load_generator(bundle, light=True)
     counted = gmac(generator)
-    if fast:
-        del counted["denoise"]
     parameters = sum(parameter.numel() for parameter in generator.parameters())
     if bundle.config.kind == CASCADE:  # at x4 its compact network reads a sixteenth of the pixels
         weights = read_weights(bundle)

@@ -12,7 +12,7 @@ from image_core.engines.tuned import machine
 from image_core.kinds import COMPACT
 from image_core.models.catalogue import resolve_tier
 from image_core.models.choice import Choice, choose_model
-from image_core.options import Engine, Precision, UpscaleOptions
+from image_core.options import Engine, Precision
 from osediff_video.api import load_upscaler
 from osediff_video.options import VideoOptions
 from osediff_video.sources.open import open_source
@@ -34,7 +34,6 @@ def bench(
     device: str = "auto",
     precision: Precision = "auto",
     engine: Engine = "auto",
-    fast: bool = False,
     report: Report = lambda _: None,
     frames: int | None = None,
     peer_frames: int | None = None,
@@ -42,7 +41,7 @@ def bench(
 ) -> dict[str, Any]:
     """Measure a model, and whole runs of `upscale` on a video in turns with other programs.
 
-    source: a video; None makes a clip. frames: how many of its frames are used. fast: without the UNet.
+    source: a video; None makes a clip. frames: how many of its frames are used.
     against: "lanczos" is FFmpeg's, "span" the model `span_file` in onnxruntime, "peer" realesr-animevideov3 in ncnn,
     "plain" the same model in a plain loop. With one of the first two, "auto" is lite-x2.
     peer_frames: the last three stop after so many frames, and their time is extrapolated.
@@ -53,10 +52,10 @@ def bench(
     if source is not None:
         open_source(source, VideoOptions())  # refused now, not after the parts
     model = "lite-x2" if resolve_tier(str(model)) == "auto" and {"lanczos", "span"} & set(others) else model
-    choice = choose_model(model, device, precision, report, engine, fast)
+    choice = choose_model(model, device, precision, report, engine)
     path, is_compact = str(choice.bundle.path), choice.bundle.config.kind == COMPACT
     scale, (length, *shape) = (2, COMPACT_CLIP) if is_compact else (SCALE, (FRAMES, HEIGHT, WIDTH))
-    row = model_facts(choice, fast, report)
+    row = model_facts(choice, report)
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         video = source.absolute() if source else write_clip(folder / "clip.mp4", frames or length, *shape)
@@ -68,17 +67,17 @@ def bench(
         size = scale * info.height, scale * info.width
         flags = [f"--model={path}", f"--scale={scale}", f"--device={device}", f"--precision={precision}"]
         known = {
-            "upscale": upscale_command(video, target, [*flags, f"--engine={engine}", *["--fast"] * fast]),
+            "upscale": upscale_command(video, target, [*flags, f"--engine={engine}"]),
             "lanczos": lanczos_command(video, target, size),
             "span": loop_command("span", short, target, size, str(span_file)),
             "peer": loop_command("peer", short, target, size),
-            "plain": loop_command("plain", short, target, path, fast, scale),
+            "plain": loop_command("plain", short, target, path, scale),
         }
         row["size"] = f"{info.width}x{info.height} to {size[1]}x{size[0]}"
         return row | runs_of({name: known[name] for name in ("upscale", *others)}, target, rounds, report)
 
 
-def model_facts(choice: Choice, fast: bool, report: Report) -> dict[str, Any]:
+def model_facts(choice: Choice, report: Report) -> dict[str, Any]:
     """Return what runs and where, its size, and for a one-step model the time of each part."""
     precision: Precision = "fp16" if choice.half else choice.precision
     row: dict[str, Any] = {
@@ -87,14 +86,13 @@ def model_facts(choice: Choice, fast: bool, report: Report) -> dict[str, Any]:
         "device": choice.device,
         "precision": precision,
         "engine": choice.engine,
-        "fast": fast,
-        **count_complexity(choice.bundle, fast),
+        **count_complexity(choice.bundle),
     }
     if choice.bundle.config.kind == COMPACT:
         return row
     report(f"measuring the parts of {row['model']} at {SCALE * WIDTH} x {SCALE * HEIGHT}")
-    path, options = str(choice.bundle.path), UpscaleOptions(fast=fast)
-    upscaler = load_upscaler(path, options, device=choice.device, precision=precision, engine=choice.engine)
+    path = str(choice.bundle.path)
+    upscaler = load_upscaler(path, device=choice.device, precision=precision, engine=choice.engine)
     dtype, autoencoder_dtype = (getattr(torch, names[choice.precision]) for names in (DTYPE_NAMES, AUTOENCODER_NAMES))
     counted = choice.engine == "torch"
     return row | {

@@ -52,11 +52,11 @@ def loop(source: Path, target: Path, enlarge: Enlarge, size: tuple[int, int] | N
     return count
 
 
-def plain(source: str, target: str, model: str = "lite", fast: bool = False, scale: float = 4) -> int:
+def plain(source: str, target: str, model: str = "lite", scale: float = 4) -> int:
     """Upscale with a model of ours in torch, one frame after another on all cores, without blend or workers."""
     from osediff_video.api import load_upscaler
 
-    upscaler = load_upscaler(model, UpscaleOptions(scale, fast=fast), engine="torch")
+    upscaler = load_upscaler(model, UpscaleOptions(scale), engine="torch")
     return loop(Path(source), Path(target), lambda image: upscaler([image])[0])
 
 

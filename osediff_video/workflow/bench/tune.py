@@ -11,29 +11,28 @@ from image_core.device.workers import WorkerLayout
 from image_core.engines.tuned import Tuned, machine, write_tuned
 from image_core.images import ImageArray
 from image_core.kernel.choice import find_kernel
-from image_core.options import Engine, UpscaleOptions
+from image_core.options import Engine
 from image_core.upscalers.interface import Upscaler
 from image_core.vulkan.gpus import find_gpu
 from osediff_video.api import load_upscaler
 from osediff_video.workflow.bench.clip import picture
 
 
-def tune(model: str = "lite", report: Callable[[str], None] = lambda _: None, fast: bool = False) -> dict[str, Any]:
+def tune(model: str = "lite", report: Callable[[str], None] = lambda _: None) -> dict[str, Any]:
     """Find the engine and the number of workers that upscale most frames a second here, and let later runs use them.
 
     An engine counts only if its image is no further from torch's in float32 than torch's own in the precision that is
-    used, or one level of 255. fast: for runs without the UNet, which go by a record of their own.
+    used, or one level of 255.
 
     Returns the frames a second of everything that was tried, and what was written.
     """
-    options = UpscaleOptions(fast=fast)
-    exact = load_upscaler(model, options, device="cpu", precision="fp32", engine="torch")([picture(0)])[0]
+    exact = load_upscaler(model, device="cpu", precision="fp32", engine="torch")([picture(0)])[0]
     allowed, rates = 1, {}
     for engine in engines():
-        upscaler = load_upscaler(model, options, device="cpu", engine=engine)
+        upscaler = load_upscaler(model, device="cpu", engine=engine)
         checked = upscaler
         if engine == "vulkan":  # it checks its half precision by itself
-            checked = load_upscaler(model, options, device="cpu", precision="fp32", engine=engine)
+            checked = load_upscaler(model, device="cpu", precision="fp32", engine=engine)
         off = largest_difference(checked([picture(0)])[0], exact)
         if engine == "torch":
             allowed = max(allowed, off)
@@ -44,14 +43,12 @@ def tune(model: str = "lite", report: Callable[[str], None] = lambda _: None, fa
             rates[engine, workers] = measure_fps(upscaler, workers)
             report(f"{engine}, {workers} at once: {rates[engine, workers]:.2f} fps")
     engine, workers = max(rates, key=lambda key: rates[key])
-    file = write_tuned(Tuned(engine, workers), fast)
-    runs = "later runs with --fast" if fast else "later runs"
-    report(f"{runs} use {engine} with {workers} at once; delete {file} to undo that")
+    file = write_tuned(Tuned(engine, workers))
+    report(f"later runs use {engine} with {workers} at once; delete {file} to undo that")
     tried = {f"{engine} {workers}": round(rate, 2) for (engine, workers), rate in rates.items()}
     return {
         "machine": machine(),
         "model": model,
-        "fast": fast,
         "tried_fps": tried,
         "engine": engine,
         "workers": workers,
