@@ -17,7 +17,6 @@ from train.data.identity import identify_data
 from train.data.material import held_out_samples, open_material
 from train.data.samples import explaining_killed_workers, training_batches
 from train.device import start_accelerator
-from train.divergence import DivergedError as DivergedError  # importable from here, as in earlier releases
 from train.divergence import SkippedSteps
 from train.interrupts import TrainingInterrupted, deferring_signals
 from train.item_random import ItemRandom

@@ -16,8 +16,9 @@ import torch
 from image_core.errors import ModelNotFoundError
 from tests.support.train_recipes import ENVIRONMENT, tiny
 from tests.support.training_runs import learnt, quiet, same
+from train.divergence import DivergedError
 from train.interrupts import GRACE_S
-from train.loop import DivergedError, run
+from train.loop import run
 from train.stages.generator import GeneratorStage
 from train.state import read_run
 

@@ -1,18 +1,21 @@
 """A loss that would never start gets a warning."""
 
+from dataclasses import asdict
 from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
 
 from cli.main import cli
-from tests.releases.list_offers import recipe_words
 from train.settings.late_starts import describe_late_starts
 from train.settings.read import SHIPPED, load_recipe
 from train.settings.recipe import Recipe
 
+TABLES = {name: table for name, table in asdict(Recipe()).items() if isinstance(table, dict)}
+START_KEYS = [f"{name}.{key}" for name, table in TABLES.items() for key in table if key.endswith("from_step")]
 
-@pytest.mark.parametrize("key", [key for key, _ in recipe_words(Recipe) if key.endswith("from_step")])
+
+@pytest.mark.parametrize("key", START_KEYS)
 @pytest.mark.parametrize(("step", "is_late"), [(99_999, False), (100_000, True)])
 def test_every_start_is_compared_with_the_last_step(key, step, is_late):
     overrides = ("start.prior=prior", "vsd.weight=1", "loop.steps=100_000", f"{key}={step}")

@@ -11,7 +11,8 @@ import torch
 from image_core.errors import OutputError, RecipeError
 from tests.support.train_recipes import ALL_TURNS, ENVIRONMENT, ROOT, tiny
 from tests.support.training_runs import largest_difference, learnt, quiet, same
-from train.loop import DivergedError, run
+from train.divergence import DivergedError
+from train.loop import run
 from train.progress import TrainingProgress
 from train.settings.loop import LoopConfig
 from train.state import TrainState, find_checkpoint, read_run, save_checkpoint

@@ -1,1 +1,1 @@
-"""Teach the small networks beside the models: a light UNet, the fusion, and the finder of small print."""
+"""Train the auxiliary networks: deinterlacer, frame interpolation, damage estimators, text and face detectors."""
