@@ -8,6 +8,7 @@ from numpy.typing import NDArray
 from PIL import Image
 
 from image_core.errors import OutputError
+from image_core.storage.files import replacing
 
 Pixels = NDArray[np.uint8]  # (H, W, 3) RGB
 
@@ -29,9 +30,8 @@ def write_drawings(folder: Path) -> None:
                 continue
             tag = TAGS[number % len(TAGS)]
             path.with_suffix(".txt").write_text(tag, encoding="utf-8")
-            part = path.with_suffix(".part")  # not an image suffix, so training never reads an unfinished file
-            Image.fromarray(draw(tag, SIDE_PX, np.random.default_rng(number))).save(part, "PNG")
-            part.replace(path)
+            with replacing(path) as part:
+                Image.fromarray(draw(tag, SIDE_PX, np.random.default_rng(number))).save(part)
     except OSError as error:
         raise OutputError(f"{folder}: cannot write the demo's images ({error})") from error
 
