@@ -199,7 +199,7 @@ def test_a_folder_of_nothing_but_bad_files_ends_at_once(tmp_path):
 def test_nothing_to_train_on_is_an_error_that_says_so(folder, tmp_path):
     (tmp_path / "empty").mkdir()
     (tmp_path / "empty.txt").write_text("\n\n")
-    (tmp_path / "latin.txt").write_bytes("\xe9t\xe9.png\n".encode("latin-1"))
+    (tmp_path / "accents.txt").write_text("été.png\n", encoding="utf-8-sig")
     for config, message in [
         (DataConfig(), "set data.folder, data.lists or data.clips"),
         (DataConfig(folder=str(tmp_path / "empty")), "no images here"),
@@ -213,7 +213,7 @@ def test_nothing_to_train_on_is_an_error_that_says_so(folder, tmp_path):
         with pytest.raises(RecipeError, match=message):
             open_samples(config, 0, 1)
     (tmp_path / "missing.txt").write_text("gone.png\n")
-    for name, image in (("missing", r"gone\.png"), ("latin", r"été\.png")):
+    for name, image in (("missing", r"gone\.png"), ("accents", r"été\.png")):
         with pytest.raises(RecipeError, match=rf"{image}: no such file"):
             open_samples(DataConfig(lists=(str(tmp_path / f"{name}.txt"),), holdout=0), 0, 1)[0]
 

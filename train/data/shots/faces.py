@@ -10,6 +10,7 @@ from numpy.random import Generator
 from numpy.typing import NDArray
 
 from image_core.errors import RecipeError
+from image_core.storage.text import read_text
 from osediff_video.suffixes import IMAGES
 from train.data.files import list_files
 from train.data.reader import read_training_image
@@ -26,7 +27,10 @@ TILE_PX = 48, 300
 def read_table(folder: Path, table: Path) -> list[tuple[Path, list[float]]]:
     """Return each face's image, and its x, y and width in pixels. Raises RecipeError, OSError."""
     try:
-        rows = csv.DictReader(table.read_text("utf-8-sig").splitlines())
+        rows = csv.DictReader(read_text(table).splitlines())
+    except ValueError as error:
+        raise RecipeError(f"{table}: cannot read this table of faces ({error})") from error
+    try:
         return [(folder / row["file"], [float(row[name]) for name in ("x", "y", "width")]) for row in rows]
     except (KeyError, TypeError, ValueError) as error:
         raise RecipeError(f"{table}: each row needs a file and the numbers x, y and width ({error})") from error

@@ -11,6 +11,8 @@ import numpy as np
 from numpy.random import Generator
 from numpy.typing import NDArray
 
+from image_core.errors import RecipeError
+from image_core.storage.text import read_text
 from train.data.clips import index_video, read_converted
 from train.data.reader import blaming, count_frames, draw_first_frame
 
@@ -29,12 +31,22 @@ def draw_weights(videos: Sequence[Path]) -> NDArray[np.float64]:
     sources: dict[Path, str] = {}
     for table in {video.with_name("clips.csv") for video in videos}:
         if table.is_file():
-            with table.open(encoding="utf-8-sig", newline="") as file:
-                sources |= {table.with_name(row["file"]): row["source"] for row in csv.DictReader(file)}
+            sources |= read_sources(table)
     names = [sources.get(video, str(video)) for video in videos]
     counts = Counter(names)
     weights = np.array([counts[name] ** -0.4 for name in names])
     return weights / weights.sum()
+
+
+def read_sources(table: Path) -> dict[Path, str]:
+    """Return the source of each video that a clips.csv names. Raises RecipeError."""
+    try:
+        rows = csv.DictReader(read_text(table).splitlines())
+        return {table.with_name(row["file"]): row["source"] for row in rows}
+    except (OSError, ValueError) as error:
+        raise RecipeError(f"{table}: cannot read this table of videos ({error})") from error
+    except KeyError as error:
+        raise RecipeError(f"{table}: expected the columns file and source") from error
 
 
 def draw_footage(video: Path, count: int, rng: Generator) -> Frames:
