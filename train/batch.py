@@ -15,7 +15,7 @@ class Batch:
 
     low, high: (B * T, 3, H, W) in [-1, 1], low already enlarged. captions: B. step: of the run, from 0.
     text (B * T, L, D), made_latent, made_image: what the generator's turn leaves, without gradient, for the next.
-    judged: how much the discriminator may ask of each frame, (B * T,) in [0, 1].
+    judged: how much a cascade's judges may ask of each frame, (B * T,) in [0, 1].
     last_frames: the last frame of each item, which is all that a cascade's judges see.
     """
 

@@ -8,7 +8,6 @@ from typing import Any
 from image_core.bundle import EMBEDDED, Bundle
 from image_core.errors import RecipeError
 from train.data.files import find_sources
-from train.migrations.runs import is_older_run
 from train.prompts import with_negative_prompt
 from train.settings.data import DataConfig
 from train.settings.read import SHIPPED, build
@@ -44,7 +43,7 @@ def provenance(recipe: Recipe, content: Mapping[str, Any], commit: str, parent: 
     settings["data"]["lists"] = [Path(name).name for name in recipe.data.lists]
     data = describe_data(build(DataConfig, content["recipe"]["data"], "checkpoint: data"))
     card: dict[str, Any] = {"data": f"{data}; {recipe.data.licence}" if recipe.data.licence else data}
-    if recipe.model == "sd21" and not is_older_run(content):
+    if recipe.model == "sd21" and content["prompts"] is not None:
         card["trained_with_prompts"] = " and ".join(content["prompts"]) or "none"
     if parent is not None:
         card["fine_tuned_from"] = {"name": parent.config.name, "data": parent.config.card.get("data")}
@@ -58,10 +57,12 @@ def provenance(recipe: Recipe, content: Mapping[str, Any], commit: str, parent: 
 
 def as_trained(recipe: Recipe, content: Mapping[str, Any]) -> Recipe:
     """Return the recipe with the sampling and the negative prompt that the run of a checkpoint has used."""
-    if not is_older_run(content):
-        return with_negative_prompt(recipe, content["prompts"])
     stored = build(Recipe, content["recipe"], "checkpoint: recipe")
-    return dataclasses.replace(recipe, data=stored.data, vsd=stored.vsd)
+    data = dataclasses.replace(stored.data, licence=recipe.data.licence)
+    trained = dataclasses.replace(recipe, data=data, vsd=stored.vsd)
+    if content["prompts"] is None:
+        return trained
+    return with_negative_prompt(trained, content["prompts"])
 
 
 def describe_data(data: DataConfig) -> str:

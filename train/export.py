@@ -53,7 +53,7 @@ def export_run(run: Path, recipe: Recipe, out: Path, commit: str = "", card: Map
     """
     check_export(recipe, out)
     content = read_run(run / BEST if recipe.loop.keep_best and (run / BEST).is_file() else run)
-    scale = content.get("scale")
+    scale = content["scale"]
     weights = averaged(content)
     recipe = dataclasses.replace(recipe, lite=build(LiteShape, content["recipe"]["lite"], f"{run}: lite"))
     parent = None if recipe.model == "sd21" else find_parent(recipe, run)
@@ -61,7 +61,7 @@ def export_run(run: Path, recipe: Recipe, out: Path, commit: str = "", card: Map
     if recipe.lora.freeze_base:
         weights = merge_adapters(weights)
     if recipe.model == "finetune":
-        return write_tuned(recipe, weights, content["scale"], out, choose_name(recipe, out), facts).path
+        return write_tuned(recipe, weights, scale, out, choose_name(recipe, out), facts).path
     if recipe.model == "compact":
         return _compact_bundle(recipe, weights, out, facts, parent).path
     if recipe.model in ("lite", "cascade"):

@@ -20,7 +20,6 @@ from train.device import start_accelerator
 from train.divergence import SkippedSteps
 from train.interrupts import TrainingInterrupted, deferring_signals
 from train.item_random import ItemRandom
-from train.migrations.runs import describe_update
 from train.preflight import check_weights, describe_data, find_scale
 from train.progress import Journal, ReportActivity, ReportStep, TrainingProgress
 from train.prompts import TrainingPrompts, check_same_prompts, choose_prompts, with_negative_prompt
@@ -59,11 +58,11 @@ def run(
     identity = identify_data(recipe.data)
     scale = find_scale(recipe)
     check_weights(recipe)
-    prompts, notes = choose_prompts(recipe, device, saved.get("prompts") if saved else None)
+    prompts, notes = choose_prompts(recipe, device, saved["prompts"] if saved else None)
     check_same_prompts(gather_object([prompts.sources]))
-    update = describe_update(saved, recipe.data.enlarge, recipe.data.whole) if saved else []
+    changes = saved["notes"] if saved else []
     if accelerator.is_main_process:
-        for note in (*notes, *describe_data(recipe), *update):
+        for note in (*notes, *describe_data(recipe), *changes):
             log.error(note)  # the command hides the warnings of libraries
     torch.manual_seed(config.seed)  # new weights are the same in every process
     stored = next(iter(saved["modules"].values())) if saved else None

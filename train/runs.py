@@ -1,5 +1,6 @@
 """Run several recipes in one command, one after the other, each free to start from those before it."""
 
+import logging
 import math
 import time
 from collections.abc import Iterator, Sequence
@@ -10,9 +11,11 @@ from image_core.errors import RecipeError
 from train.loop import run
 from train.preflight import check_lpips
 from train.progress import ReportActivity, ReportStep
-from train.settings.read import find_recipe, load_recipe
+from train.settings.read import build_recipe, find_recipe, load_recipe
 from train.settings.recipe import Recipe
-from train.state import find_checkpoint, with_starts
+from train.state import find_checkpoint, read_run, with_starts
+
+log = logging.getLogger(__name__)
 
 RUNS = Path("runs")
 
@@ -30,11 +33,9 @@ def plan_runs(files: Sequence[Path], overrides: tuple[str, ...] = (), out: Path 
     overrides: for every recipe. out: the run folder of one recipe, or of several the folder in place of `runs`. Raises
     RecipeError for what no recipe may hold, for two of one name, and for a start that nothing has trained or will.
     """
-    files = [find_recipe(file) for file in files]
-    folders = [out] if out and len(files) == 1 else [(out or RUNS) / file.stem for file in files]
     runs: list[Run] = []
-    for file, folder in zip(files, folders, strict=True):
-        recipe = load_recipe(file, overrides)
+    for file in files:
+        recipe, folder = _plan_run(file, overrides, out, is_alone=len(files) == 1)
         earlier = {other.folder.name for other in runs}
         if folder.name in earlier:
             raise RecipeError(f"{file}: a second recipe of this name, and {folder} is one folder; rename one of them")
@@ -42,6 +43,26 @@ def plan_runs(files: Sequence[Path], overrides: tuple[str, ...] = (), out: Path 
             _check_starts(recipe, folder, earlier)
         runs.append(Run(recipe, folder))
     return runs
+
+
+def _plan_run(file: Path, overrides: tuple[str, ...], out: Path | None, is_alone: bool) -> Run:
+    """Read one recipe. If it does not exist but its run does, take the recipe from the run's checkpoint."""
+
+    def choose_folder(name: str) -> Path:
+        return out if out and is_alone else (out or RUNS) / name
+
+    try:
+        file = find_recipe(file)
+    except RecipeError:
+        folder = choose_folder(file.stem)
+        checkpoint = find_checkpoint(folder)
+        if checkpoint is None:
+            raise
+        log.error("note: there is no recipe %s; using the one stored in %s", file, checkpoint)
+        tables = read_run(checkpoint)["recipe"]
+        del tables["data"]["licence"]  # it may be a shipped recipe's, which describes other files
+        return Run(build_recipe(tables, overrides, f"{checkpoint}: recipe"), folder)
+    return Run(load_recipe(file, overrides), choose_folder(file.stem))
 
 
 def _check_starts(recipe: Recipe, folder: Path, earlier: set[str]) -> None:

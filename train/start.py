@@ -8,7 +8,6 @@ import torch
 from torch import nn
 
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder
-from image_core.bundle import Bundle
 from image_core.errors import RecipeError
 from image_core.generator import Generator, KLAutoencoder
 from image_core.kinds import CASCADE, LITE
@@ -132,7 +131,7 @@ def with_start_shape(recipe: Recipe, run: Path) -> Recipe:
     if source := find_checkpoint(run) or earlier_run:
         shape = build(LiteShape, read_run(source)["recipe"]["lite"], f"{source}: lite")
         return replace(recipe, lite=replace(shape, timestep=recipe.lite.timestep))
-    bundle = find_start(start)
+    bundle = find_model(start)
     generator = load_generator(bundle) if bundle.config.kind in (LITE, CASCADE) else None
     if generator is None or not isinstance(generator.unet, ConvUNet):
         return recipe
@@ -140,11 +139,6 @@ def with_start_shape(recipe: Recipe, run: Path) -> Recipe:
     sizes = vars(generator.autoencoder.config)
     shape = replace(recipe.lite, **sizes, widths=generator.unet.config.widths)
     return replace(recipe, lite=replace(shape, attention=False) if recipe.model == "lite" else shape)
-
-
-def find_start(name: str) -> Bundle:
-    """Return a start bundle. Retired recipes name lite-faithful of 0.1.0, for which the present one stands in."""
-    return find_model("lite-faithful" if name == "lite-0.1.0" and not Path(name).exists() else name)
 
 
 def _load_start(restorer: Restorer, start: str) -> None:
@@ -160,13 +154,13 @@ def _start_from_run(restorer: Restorer, run: Path) -> None:
     content = read_run(run)
     if "generator" not in content["modules"]:
         raise RecipeError(f"{run}: a run of the stage {content['recipe']['stage']!r}, which trains no generator")
-    if content["recipe"].get("lora", {}).get("freeze_base"):
+    if content["recipe"]["lora"]["freeze_base"]:
         raise RecipeError(f"{run}: holds unmerged adapters; export it, and start from the bundle")
     load_partial(restorer, averaged(content), str(run))
 
 
 def _start_from_bundle(restorer: Restorer, name: str) -> None:
-    bundle = find_start(name)
+    bundle = find_model(name)
     if bundle.config.kind not in (LITE, CASCADE) or bundle.config.timestep != restorer.generator.timestep:
         actual = f"a {bundle.config.kind!r} model at t = {bundle.config.timestep}"
         raise RecipeError(f"{name}: {actual}; the recipe trains a 'lite' one at {restorer.generator.timestep}")

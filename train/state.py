@@ -16,7 +16,7 @@ from torch.distributed.checkpoint.state_dict import StateDictOptions, get_state_
 from image_core.errors import OutputError, RecipeError
 from image_core.storage.files import replacing
 from train.data.identity import identify_data
-from train.migrations.runs import is_older_run, list_updated_keys
+from train.migrations.runs import migrate_run
 from train.muon import Muon
 from train.settings.data import DataConfig
 from train.settings.loop import LoopConfig
@@ -28,7 +28,7 @@ BEST = "best.pt"
 FREE = {
     "name",
     "sd21.tagger",
-    *(f"data.{name}" for name in ("folder", "lists", "clips", "low", "latent", "licence", "pool.folder")),
+    *(f"data.{name}" for name in ("folder", "lists", "clips", "low", "latent", "licence")),
     *(f"data.{name}" for name in ("workers", "cache_mb", "most_bad")),
     *(f"data.shots.{name}" for name in ("folder", "fonts", "faces")),
     *(f"loop.{name}" for name in ("batch", "accumulate", "device", "keep")),
@@ -191,8 +191,11 @@ def find_checkpoint(folder: Path) -> Path | None:
     return max(checkpoints, default=None)
 
 
-def read_run(path: Path, expected_format: int | str = RUN_FORMAT) -> dict[str, Any]:
-    """Read a checkpoint, or the newest of a run folder. Raises RecipeError."""
+def read_run(path: Path) -> dict[str, Any]:
+    """Read a checkpoint, or the newest of a run folder, in today's form; see `migrate_run`. Raises RecipeError.
+
+    "prompts" is None and "data" is empty if the run has not recorded them.
+    """
     file = find_checkpoint(path) if path.is_dir() else path
     if file is None or not file.is_file():
         raise RecipeError(f"{path}: no checkpoint here (step-NNNNNNNN.pt); is it the folder of a training run?")
@@ -200,9 +203,9 @@ def read_run(path: Path, expected_format: int | str = RUN_FORMAT) -> dict[str, A
         content = torch.load(file, map_location="cpu", weights_only=True)
     except Exception as error:  # a damaged zip or pickle raises one of a dozen kinds
         raise RecipeError(f"{file}: not a readable checkpoint: {str(error).splitlines()[0]}") from error
-    if not isinstance(content, dict) or content.get("format") != expected_format:
+    if not isinstance(content, dict) or content.get("format") != RUN_FORMAT:
         raise RecipeError(f"{file}: not a checkpoint of this trainer, or of another version of it")
-    return content
+    return migrate_run(content)
 
 
 def averaged(content: dict[str, Any]) -> dict[str, Tensor]:
@@ -249,8 +252,7 @@ def _check_continues(content: dict[str, Any], recipe: Recipe, items_per_step: in
         free = free | {"loop.steps"}
     if Path(recipe.sd21.base).resolve() == (where.parent.parent / Path(then.sd21.base).name).resolve():
         free = free | {"sd21.base"}  # it lies beside the run, as the demo's does, and has moved with it
-    if is_older_run(content):
-        free |= list_updated_keys(new)
+    free |= set(content["free_keys"])
     changed = [
         f"{key} was {old.get(key)!r}, is {new.get(key)!r}"
         for key in sorted(old.keys() | new.keys())
@@ -277,14 +279,14 @@ def _check_same_data(content: dict[str, Any], recipe: Recipe, where: Path) -> No
             raise
         logging.getLogger(__name__).error("note: the data was not found; %s was trained on %s", where.parent, folders)
         return
-    if (content.get("data") or _identify_earlier_data(then) or current) != current:
+    if (content["data"] or _identify_folders(then) or current) != current:
         raise RecipeError(
             f"{where}: made with other data: the files differ from those that {folders} held then; "
             "use another --output folder"
         )
 
 
-def _identify_earlier_data(data: DataConfig) -> str | None:
+def _identify_folders(data: DataConfig) -> str | None:
     """Return the digest of what the folders of a run without one hold now; None where they have moved."""
     try:
         return identify_data(data)

@@ -5,7 +5,7 @@ import torch
 from torch.nn import functional as F
 
 from osediff_video.metrics.image import grid
-from train.losses.artifacts import beads, block_grid, regular_pattern, stipple
+from train.losses.artifacts import beads, block_grid, pattern_of_windows, stipple
 
 
 @pytest.fixture(scope="module")
@@ -44,6 +44,11 @@ def test_following_its_gradient_evens_out_the_grid_that_the_score_sees(target):
         block_grid(image, target).backward()
         optimiser.step()
     assert grid(image.detach()[0, 0].numpy() * 127.5) < 0.6 * before
+
+
+def regular_pattern(image, target):
+    """Return the amplitude that `stipple` divides by the target's detail."""
+    return pattern_of_windows(image, target)[0].mean()
 
 
 @pytest.mark.parametrize(("down", "right"), [(0.25, 0.25), (0.0, 0.5), (0.31, 0.09), (0.2, -0.13)])
@@ -102,5 +107,5 @@ def test_beads_in_dark_texture_cost_as_in_strong_one(target):
 
 def test_none_reaches_the_target(target):
     image, other = (2 * target).requires_grad_(True), blurred_at_seams(target).requires_grad_(True)
-    (block_grid(image, other) + regular_pattern(image, other) + beads(image, other) + stipple(image, other)).backward()
+    (block_grid(image, other) + beads(image, other) + stipple(image, other)).backward()
     assert image.grad is not None and image.grad.abs().sum() > 0 and other.grad is None

@@ -13,7 +13,8 @@ from train.settings.read import SHIPPED, load_recipe
 
 
 def describe(recipe, parent=None):
-    return provenance(recipe, {"recipe": dataclasses.asdict(recipe), "step": 1, "items_per_step": 1}, "", parent)
+    content = {"recipe": dataclasses.asdict(recipe), "prompts": [], "step": 1, "items_per_step": 1}
+    return provenance(recipe, content, "", parent)
 
 
 def test_the_card_names_the_users_data_and_the_parents_apart(tmp_path):

@@ -1,6 +1,5 @@
 """The samples, losses and settings that a cascade learns from."""
 
-import dataclasses
 import math
 from functools import partial
 
@@ -23,7 +22,6 @@ from train.losses.mesh import measure_mesh
 from train.losses.pixel import ERROR_FLOOR, error_on_flat
 from train.losses.projected import FrozenFeatures
 from train.losses.warp import warp_tensor
-from train.migrations.runs import describe_update
 from train.muon import Muon
 from train.settings.read import load_recipe
 from train.stage import build_stage
@@ -100,13 +98,6 @@ def test_the_first_samples_start_from_their_sources(small):
         before, after = (DoubledSamples(data, 0, 2)[number] for data in (usual, changed))
         assert torch.equal(before.high, after.high)
         assert torch.equal(before.low, after.low) == (number == 1)
-
-
-def test_a_run_of_an_earlier_release_is_told_of_the_new_losses(small):
-    content = {"recipe": dataclasses.asdict(load_recipe(RECIPE, small)), "prompts": []}
-    assert describe_update(content, "bicubic", whole=False) == []
-    del content["recipe"]["loss"]["mesh"]
-    assert "today's sampling and losses" in describe_update(content, "bicubic", whole=False)[0]
 
 
 def test_bfloat16_computes_the_blocks_and_lpips_but_no_pixels(small, monkeypatch):

@@ -49,6 +49,7 @@ def test_the_one_gpu_recipe_sees_as_many_images_a_step():
         ("loop.stepz=3", "did you mean 'steps'"),
         ("lop.steps=3", "did you mean 'loop'"),
         ("loop.steps=many", "steps must be int, got 'many'"),
+        pytest.param(f"loop.ema={10**350}", "ema is too large", id="huge"),
         ("loop.steps=0", "at least 1"),
         ("loop.ema=1.5", r"ema must be in \[0, 1\), got 1.5"),
         ("loop.clip_norm=0", "clip_norm must be above 0"),

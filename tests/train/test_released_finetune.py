@@ -12,7 +12,7 @@ from tests.support.pairs import draw_picture, to_bytes
 from train.finetune import finetune
 from train.state import read_run
 
-RELEASE = Path(__file__).parents[1] / "releases" / "0.10.0"
+RELEASES = Path(__file__).parents[1] / "releases"
 INTEGRATION = ("lite", "lite-x2-small")
 
 
@@ -25,9 +25,10 @@ def read_largest_weight():
     "model",
     [pytest.param(name, marks=pytest.mark.integration if name in INTEGRATION else pytest.mark.slow) for name in RUNS],
 )
-def test_an_unfinished_run_of_0_10_0_resumes(model, tmp_path, monkeypatch):
+@pytest.mark.parametrize("release", sorted(folder.parent.name for folder in RELEASES.glob("*/finetune")))
+def test_an_unfinished_run_resumes(release, model, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    with tarfile.open(RELEASE / "finetune" / f"{model}.tar.xz") as archive:
+    with tarfile.open(RELEASES / release / "finetune" / f"{model}.tar.xz") as archive:
         archive.extractall(filter="data")
     stored = read_largest_weight()
     steps = []

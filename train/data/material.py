@@ -4,7 +4,6 @@ from torch import Tensor
 from torch.utils.data import Dataset
 
 from train.data import samples
-from train.data.pool import PoolSamples
 from train.data.samples import Sample, open_samples
 from train.data.shots.doubled_samples import DoubledSamples, held_out_doubled
 from train.data.shots.samples import ShotSamples, held_out_shots
@@ -23,7 +22,7 @@ def open_material(
         return PairSamples(data, seed, length, activity)
     if data.shots.count:
         return (DoubledSamples if data.shots.doubler else ShotSamples)(data, seed, length)
-    return PoolSamples(data, seed, length) if data.pool.shards else open_samples(data, seed, length)
+    return open_samples(data, seed, length)
 
 
 def held_out(data: DataConfig, activity: Activity = lambda _: None) -> list[tuple[Tensor, Tensor]]:

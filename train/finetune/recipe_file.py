@@ -69,7 +69,6 @@ def list_settings(stored: dict[str, Any]) -> Tables:
     recipe = dataclasses.asdict(build(Recipe, stored, "the checkpoint's recipe"))
     usual = dataclasses.asdict(Recipe())
     tables = {name: keys for name, keys in recipe.items() if isinstance(keys, dict)}
-    tables["data"]["most_bad"] = None  # release 0.10.0 stored its fixed limit
     return {
         name: {key: None if value == usual[name][key] else value for key, value in keys.items()}
         for name, keys in tables.items()

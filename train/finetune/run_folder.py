@@ -48,7 +48,7 @@ def write_plan(folder: Path, plan: Plan) -> None:
 def read_plan(folder: Path, saved_steps: int) -> Plan:
     """Return the run's plan. saved_steps: of its checkpoint's recipe.
 
-    Release 0.10.0 did not record the minutes. Its run trains on if it has ended, and otherwise keeps its schedule.
+    Without a readable plan, a run trains on if it has ended, and otherwise keeps its schedule.
     """
     try:
         plan = Plan(**json.loads((folder / PLAN).read_text("utf-8")))

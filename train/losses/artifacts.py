@@ -69,25 +69,20 @@ def laplacian_of_blocks(image: Tensor) -> Tensor:
     return F.pixel_unshuffle(curvature[..., rim:-rim, rim:-rim], LATENT_PX)
 
 
-def regular_pattern(image: Tensor, target: Tensor) -> Tensor:
-    """Return the amplitude of fine patterns more regular than the target is there. Scalar.
+def stipple(image: Tensor, target: Tensor) -> Tensor:
+    """Return the amplitude of fine patterns more regular than the target is there, relative to its detail. Scalar.
 
     image, target: (B, 3, H, W) in [-1, 1], sides of 32 px at least. In windows of 32 px, of grey: the power that stands
     out of its neighbours in the spectrum, at periods below 6 px, beyond the share that stands out in the target (at
     least a fifth: of noise it is a ninth). A hatch or fine stripes stand out, at whatever angle; texture and edges,
     whose power is spread, do not, whatever the target holds in their place. Differentiable in `image`.
     """
-    return pattern_of_windows(image, target)[0].mean()
-
-
-def stipple(image: Tensor, target: Tensor) -> Tensor:
-    """Return the same relative to the fine detail of the target in a window: leaves hide what bricks show. Scalar."""
     amplitude, detail = pattern_of_windows(image, target)
-    return (amplitude / (detail + LEAST_DETAIL)).mean()
+    return (amplitude / (detail + LEAST_DETAIL)).mean()  # leaves hide a pattern that bricks show
 
 
 def pattern_of_windows(image: Tensor, target: Tensor) -> tuple[Tensor, Tensor]:
-    """Return for each window the amplitude that `regular_pattern` measures, and of the detail of the target; (N,)."""
+    """Return for each window the amplitude of its regular pattern, and that of the target's detail; each (N,)."""
     own, whole = standing_out(image.float())
     with torch.no_grad():
         other, all_of_it = standing_out(target.float())

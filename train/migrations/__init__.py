@@ -1,1 +1,1 @@
-"""Keep the recipes, recipe keys and commands of earlier releases running."""
+"""Convert the recipes and training runs of earlier releases to today's form, where they are read."""

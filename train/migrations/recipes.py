@@ -1,30 +1,34 @@
-"""Provide the tables of retired recipes, and keep released commands working with recipes that have changed."""
+"""Convert the tables of a recipe to today's form.
 
-import tomllib
-from pathlib import Path
+A checkpoint stores every key of its recipe, and unknown keys are refused. So a key that is removed or renamed needs an
+entry here, or no stored run can resume.
+"""
+
+import copy
 from typing import Any
 
-TABLES = tomllib.loads(Path(__file__).with_suffix(".toml").read_text(encoding="utf-8"))
-RETIRED = sorted(TABLES.keys() - {"base"})
-RENAMED = {"lite": "lite-one-stage"}
+REMOVED_LOSSES = ("spared", "honest", "pattern")
+RENAMED_DEGRADATIONS = {"film": "video"}
 
 
-def retired_recipe(name: str) -> dict[str, Any]:
-    """Return the tables of a recipe of `RETIRED`, as its file had them."""
-    own = dict(TABLES[name])
-    parent = retired_recipe(own.pop("extends")) if "extends" in own else {}
-    return merged(parent, own) | {"name": name}
+def migrate_recipe(tables: dict[str, Any]) -> tuple[dict[str, Any], list[str]]:
+    """Return a recipe's tables in today's form, and the names of the dropped keys that had an effect.
 
-
-def drop_newer_mixture(name: str, tables: dict[str, Any], overridden: set[str]) -> None:
-    """Let `--set data.mixture.KIND=SHARE` give the whole mixture of sd21-face, which had none up to 0.9.0."""
-    if name == "sd21-face" and any(key.startswith("data.mixture.") for key in overridden):
-        del tables["data"]["mixture"]
-
-
-def merged(base: dict[str, Any], changes: dict[str, Any]) -> dict[str, Any]:
-    result = dict(base)
-    for key, value in changes.items():
-        inherited = {} if key == "mixture" else base.get(key, {})
-        result[key] = merged(inherited, value) if isinstance(value, dict) else value
-    return result
+    The tables are not checked yet. A value of the wrong type stays, and is reported when the recipe is built.
+    """
+    tables = copy.deepcopy(tables)
+    dropped = []
+    data = tables.get("data")
+    if isinstance(data, dict):
+        pool = data.pop("pool", None)
+        if isinstance(pool, dict) and pool.get("shards"):  # without shards, there was no pool
+            dropped.append("data.pool")
+        mixture = data.get("mixture")
+        if isinstance(mixture, dict):
+            data["mixture"] = {RENAMED_DEGRADATIONS.get(name, name): share for name, share in mixture.items()}
+    loss = tables.get("loss")
+    if isinstance(loss, dict):
+        for name in REMOVED_LOSSES:
+            if loss.pop(name, 0):
+                dropped.append(f"loss.{name}")
+    return tables, dropped

@@ -1,34 +1,42 @@
-"""Let the runs of earlier releases go on. Up to 0.9.0 they drew files with replacement and had no tags."""
+"""Convert the checkpoint of a training run to today's form. A run keeps its progress, but trains as runs do today."""
 
-from collections.abc import Mapping
 from typing import Any
 
-NEW_KEYS = ("data.enlarge", "data.whole")
+from train.migrations.recipes import migrate_recipe
+
+SAMPLING_KEYS = ("data.enlarge", "data.whole")
 FACE_KEYS = ("data.mixture.heavy", "data.mixture.face", "data.turns", "vsd.negative_prompt")
-"""What else the recipe sd21-face has changed since."""
+"""The shipped recipes changed these keys in 0.10.0; only sd21-face changed the second group."""
+
+UNRECORDED = {"prompts": None, "data": "", "scale": None}
+"""Checkpoints have these entries since 0.10.0."""
 
 
-def is_older_run(content: Mapping[str, Any]) -> bool:
-    return "prompts" not in content
+def migrate_run(content: dict[str, Any]) -> dict[str, Any]:
+    """Return the content of a checkpoint in today's form, with two entries that are not stored.
 
+    "free_keys": the recipe keys that may differ from the checkpoint's, because the shipped recipes have changed.
+    "notes": the lines that tell the user what changes when the run resumes.
+    """
+    recipe, dropped = migrate_recipe(content["recipe"])
+    recipe.setdefault("lora", {"freeze_base": False})  # the table is new in 0.8.0
+    is_before_0_10 = "prompts" not in content
+    is_before_0_11 = "mesh" not in content["recipe"]["loss"]
 
-def list_updated_keys(settings: dict[str, Any]) -> set[str]:
-    """Return the keys in which an older run may differ from today's recipe. settings: that recipe, by dotted keys."""
-    return {*NEW_KEYS, *(FACE_KEYS if settings["data.whole"] else ())}
+    free_keys: list[str] = []
+    if is_before_0_10:
+        free_keys += SAMPLING_KEYS
+        if recipe["model"] == "sd21":
+            free_keys += FACE_KEYS
+    if is_before_0_11 and recipe["data"]["most_bad"] == 20:  # the default then; today's depends on the set's size
+        recipe["data"]["most_bad"] = None
 
-
-def describe_update(content: dict[str, Any], enlarge: str, whole: bool) -> list[str]:
-    """Return a note on what changes when the run of a checkpoint goes on. enlarge, whole: of today's [data]."""
-    recipe = content["recipe"]
-    if recipe["model"] == "cascade" and "mesh" not in recipe["loss"]:
-        return ["note: an earlier release started this run; it goes on with today's sampling and losses"]
-    data = recipe["data"]
-    has_shots = data.get("shots", {}).get("count")
-    if not is_older_run(content) or (has_shots and not data["clips"]):
-        return []
-    changes = ["shots from the whole of each video" if has_shots else "files in shuffled epochs"]
-    if enlarge == "random":
-        changes.append("a random upscaling filter")
-    if whole:
-        changes.append("whole portraits with the face recipe's degradation, rotations and negative prompt")
-    return [f"note: an earlier release started this run; it goes on with today's sampling: {', '.join(changes)}"]
+    changes = []
+    if is_before_0_11 and recipe["model"] == "cascade":
+        changes.append("with today's sampling and losses")
+    elif is_before_0_10:
+        changes.append("with today's sampling")
+    if dropped:
+        changes.append(f"without {', '.join(dropped)}")
+    notes = [f"note: an earlier release started this run; it resumes {' and '.join(changes)}"] if changes else []
+    return UNRECORDED | content | {"recipe": recipe, "free_keys": free_keys, "notes": notes}

@@ -1,4 +1,4 @@
-"""Define the tables [data], [data.pool] and [data.shots] of a recipe: good images, and how they are degraded."""
+"""Define the tables [data] and [data.shots] of a recipe: good images, and how they are degraded."""
 
 from dataclasses import dataclass, field
 from typing import Literal
@@ -7,81 +7,6 @@ from image_core.errors import RecipeError
 
 SCALES = (1, 2, 4)
 """Of pairs, and of fine-tuning."""
-
-
-@dataclass(frozen=True)
-class PoolConfig:
-    """Define the pairs that `python -P -m train.data.pool RECIPE` makes ahead from whole images.
-
-    shards: how often every image is damaged; 0 is no pool, samples are made as they are needed.
-    folder: folder of pools; empty is the user's cache.
-    mixture: probability of each kind of damage (train/data/damage.py).
-    crops: parts of 512 x 512 px that are taken of one image at most.
-    overlays: number of photographs with contours painted over them.
-    pages: number of pages that hold contours alone.
-    lattices: share of lattices, bars that cross at right angles, among the lines of overlays and pages.
-    overlay_share: share of overlays among the samples.
-    page_share: share of pages among the samples.
-    stored: probability that a page or an overlay is only made small and stored as JPEG, as drawings and screens are.
-    untouched: probability that a photograph is only made small.
-    combed: probability that every other row of the small image is of a moment later, as in interlaced video.
-    recoloured: probability that the channels change places.
-    squeezed: probability that each channel is squeezed into a part of its range.
-    half: probability that an image is made half as large instead of a quarter.
-    moments: files of 64 frames of video whose neighbours have helped to enlarge them (train/data/moments.py).
-    moment_share: probability that a sample is one of those.
-    growth: items after which one more shard takes part; 0 is all shards from the first item on.
-    seed: seed of everything that is drawn.
-    """
-
-    shards: int = 0
-    folder: str = ""
-    mixture: dict[str, float] = field(default_factory=lambda: {"video": 1.0})
-    crops: int = 4
-    overlays: int = 0
-    pages: int = 0
-    lattices: float = 0.0
-    overlay_share: float = 0.0
-    page_share: float = 0.0
-    stored: float = 0.0
-    untouched: float = 0.0
-    combed: float = 0.0
-    recoloured: float = 0.0
-    squeezed: float = 0.0
-    half: float = 0.0
-    moments: int = 0
-    moment_share: float = 0.0
-    growth: int = 0
-    seed: int = 0
-
-    def __post_init__(self) -> None:
-        chances = {name: getattr(self, name) for name in POOL_CHANCES} | self.mixture
-        for name, chance in chances.items():
-            if not isinstance(chance, int | float) or not 0 <= chance <= 1:
-                raise RecipeError(f"data.pool: {name} is a probability, a number from 0 to 1; got {chance!r}")
-        if abs(sum(self.mixture.values()) - 1) > 1e-6:
-            raise RecipeError(f"data.pool.mixture must sum to 1, got {sum(self.mixture.values()):g}")
-        for name in ("stored", "lattices"):
-            if getattr(self, name) and not self.overlays + self.pages:
-                raise RecipeError(f"data.pool.{name} is {getattr(self, name):g}, but there are no overlays or pages")
-        shares = (("overlay_share", self.overlays), ("page_share", self.pages), ("moment_share", self.moments))
-        for share, count in shares:
-            if getattr(self, share) and not count:
-                raise RecipeError(f"data.pool.{share} is {getattr(self, share):g}, but there are none of these images")
-
-
-POOL_CHANCES = (
-    "lattices",
-    "overlay_share",
-    "page_share",
-    "stored",
-    "untouched",
-    "combed",
-    "recoloured",
-    "squeezed",
-    "half",
-    "moment_share",
-)
 
 
 @dataclass(frozen=True)
@@ -153,7 +78,6 @@ class DataConfig:
     codec: float = 1.0
     licence: str = ""
     latent: str = ""
-    pool: PoolConfig = PoolConfig()
     most_bad: int | None = None
     workers: int = 1
     cache_mb: int = 512

@@ -3,6 +3,7 @@
 import dataclasses
 import difflib
 import logging
+import sys
 import tomllib
 import typing
 from pathlib import Path
@@ -10,15 +11,13 @@ from typing import Any, Literal, TypeVar
 
 from image_core.errors import RecipeError
 from image_core.storage.text import parse_toml, read_text
-from train.migrations.recipes import RENAMED, RETIRED, drop_newer_mixture, retired_recipe
-from train.settings.data import DataConfig
+from train.migrations.recipes import migrate_recipe
 from train.settings.placeholders import drop_placeholders
 from train.settings.recipe import Recipe
 
-T = TypeVar("T")
+log = logging.getLogger(__name__)
 
-FORMER_DAMAGES = {"film": "video"}
-"""Words of 0.1.0 for degradations in data.mixture."""
+T = TypeVar("T")
 
 SHIPPED = Path(__file__).parents[1] / "recipes"
 DATA_SOURCES = {"data.folder", "data.lists", "data.clips"}
@@ -32,8 +31,6 @@ def find_recipe(path: Path) -> Path:
     is_name = path.parent in (Path(), Path("train/recipes"), SHIPPED)  # also outside the repository
     if is_name and (SHIPPED / file).is_file():
         return SHIPPED / file
-    if is_name and (former := file.removesuffix(".toml")) in (*RETIRED, *RENAMED):
-        return SHIPPED / f"{former}.toml"  # no file: see `read_tables`
     names = sorted(recipe.stem for recipe in SHIPPED.glob("*.toml"))
     near = difflib.get_close_matches(path.stem, names, 1)
     hint = f"did you mean {near[0]!r}?" if near else f"expected a TOML file, or one of {', '.join(names)}"
@@ -50,19 +47,20 @@ def load_recipe(path: Path, overrides: tuple[str, ...] = ()) -> Recipe:
         tables["data"].pop("licence", None)  # it describes other files than this run reads
     if is_shipped and keys & DATA_SOURCES:
         drop_placeholders(tables["data"], keys)
-    if is_shipped:
-        drop_newer_mixture(path.stem, tables, keys)
+    return build_recipe(tables, overrides, str(path))
+
+
+def build_recipe(tables: dict[str, Any], overrides: tuple[str, ...], where: str) -> Recipe:
+    """Apply the overrides to `tables`, and build the recipe from today's form of them. Raises RecipeError."""
     for override in overrides:
         _override(tables, override)
-    return build(Recipe, tables, str(path))
+    tables, dropped = migrate_recipe(tables)
+    if dropped:  # logged as an error, because the command hides the warnings of libraries
+        log.error("note: %s: ignoring %s, which training no longer supports", where, ", ".join(dropped))
+    return build(Recipe, tables, where)
 
 
 def read_tables(path: Path) -> dict[str, Any]:
-    if not path.is_file():
-        logging.getLogger(__name__).error(  # the command hides the warnings of libraries
-            "note: the recipe %s is retired; lite-detail trains a new x4 model", path.stem
-        )
-        return read_tables(path.with_stem(RENAMED[path.stem])) if path.stem in RENAMED else retired_recipe(path.stem)
     try:
         return parse_toml(read_text(path))
     except (OSError, ValueError) as error:
@@ -95,12 +93,12 @@ def build(kind: type[T], table: Any, where: str) -> T:
         if key not in hints:
             near = difflib.get_close_matches(key, hints, 1, 0)
             raise RecipeError(f"{where}: unknown key {key!r}; did you mean {near[0]!r}?")
-    if kind is DataConfig and isinstance(mixture := table.get("mixture"), dict):
-        table = table | {"mixture": {FORMER_DAMAGES.get(name, name): chance for name, chance in mixture.items()}}
     return kind(**{key: _value(value, hints[key], f"{where}: {key}") for key, value in table.items()})
 
 
 def _value(value: Any, declared: Any, where: str) -> Any:
+    if isinstance(value, int) and abs(value) > sys.float_info.max:  # float() would raise OverflowError
+        raise RecipeError(f"{where} is too large a number")
     if dataclasses.is_dataclass(declared):
         return build(typing.cast(type, declared), value, where)
     origin, inner = typing.get_origin(declared), typing.get_args(declared)

@@ -106,7 +106,7 @@ class Recipe:
 
     def _check_own_material(self) -> None:
         data = self.data
-        if data.low and (self.model in ("compact", "cascade") or data.pool.shards):
+        if data.low and self.model in ("compact", "cascade"):
             raise RecipeError("data.low: this recipe simulates its sources; the recipe finetune trains on pairs")
         if self.model == "finetune":
             return

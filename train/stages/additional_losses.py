@@ -3,18 +3,15 @@
 from torch import Tensor
 
 from train.batch import Batch
-from train.losses.artifacts import beads, block_grid, regular_pattern, stipple
+from train.losses.artifacts import beads, block_grid, stipple
 from train.losses.contours import crookedness
 from train.losses.warp import warp_consistency
-from train.migrations.losses import compute_retired_losses
 from train.settings.losses import LossConfig
 
 
 def compute_image_losses(config: LossConfig, image: Tensor, batch: Batch) -> dict[str, Tensor]:
     """Return the weighted losses against artifacts and flicker. image: the output, like `batch.high`."""
-    losses = compute_retired_losses(
-        image, batch, regular_pattern, spared=config.spared, honest=config.honest, pattern=config.pattern
-    )
+    losses = {}
     if config.grid:
         losses["grid"] = config.grid * block_grid(image, batch.high)
     if config.beads:

@@ -69,7 +69,6 @@ class GeneratorStage:
         clean, image = self.modules["generator"](batch.low, batch.embedding, noise, source)
         clean, image = clean.float(), image.float()
         batch.made_latent, batch.made_image = clean.detach(), image.detach()
-        batch.judged = torch.ones(len(batch.low), device=batch.low.device)
 
         losses = self.compute_paper_losses(clean, image, batch)
         return losses | self.compute_additional_losses(clean, image, batch, losses["pixel"])
@@ -125,9 +124,7 @@ class GeneratorStage:
             verdict, fake = discriminator(result)
         losses = {}
         if config.adversarial:
-            losses["adversarial"] = self._weighted(
-                hinge_generator(verdict, batch.judged), pixel, image, config.adversarial
-            )
+            losses["adversarial"] = self._weighted(hinge_generator(verdict), pixel, image, config.adversarial)
         if config.feature_matching:
             matching = feature_matching(real, fake)
             losses["features"] = self._weighted(matching, pixel, image, config.feature_matching)
@@ -137,7 +134,7 @@ class GeneratorStage:
         # one call for both: a wrapper expects one forward for each backward
         images = torch.cat(self.crop_pair("discriminator", batch, batch.made_image))
         real, fake = self.modules["discriminator"](images)[0].float().chunk(2)
-        return {"discriminator": hinge_discriminator(real, fake, batch.judged)}
+        return {"discriminator": hinge_discriminator(real, fake)}
 
     def crop_pair(self, name: str, batch: Batch, image: Tensor) -> list[Tensor]:
         """Return what the discriminator sees of the good images and of `image`, (B, 3, H, W) each."""
