@@ -53,15 +53,24 @@ def check_arguments(function: Function) -> Function:
 
 
 def check_argument(name: str, value: Any, annotation: Any) -> None:
+    """Check a value against a Literal of strings, a class, or a union of classes.
+
+    Any other annotation accepts every value, and the function has to check it. A library can redefine its aliases,
+    such as NumPy's `NDArray`, in any release, so they are never looked into.
+    """
     if type(value) is annotation:  # the usual case, which a plan of many files repeats
         return
-    members = get_args(annotation) if get_origin(annotation) in (Union, UnionType) else (annotation,)
     if get_origin(annotation) is Literal:
         if not (isinstance(value, str) and value in get_args(annotation)):
             raise ValueError(f"{name} must be one of {', '.join(get_args(annotation))}, got {value!r:.60}")
         return
+    members = get_args(annotation) if get_origin(annotation) in (Union, UnionType) else (annotation,)
     kinds = [get_origin(member) or member for member in members]
-    if not any(is_of_kind(value, kind) for kind in kinds):
+    try:
+        is_accepted = any(is_of_kind(value, kind) for kind in kinds)
+    except TypeError:  # `isinstance` cannot test this annotation
+        return
+    if not is_accepted:
         expected = " or ".join(dict.fromkeys(WORDS.get(kind, kind.__name__) for kind in kinds))
         raise TypeError(f"{name}: expected {expected}, got a {type(value).__name__}")
 

@@ -7,12 +7,15 @@ import sys
 from dataclasses import fields
 from fractions import Fraction
 from pathlib import Path
+from typing import Any, NewType, Protocol, TypeVar
 
 import numpy as np
 import pytest
+from numpy.typing import ArrayLike, NDArray
 from PIL import Image
 
 import osediff_video
+from image_core.arguments import check_argument
 from image_core.errors import MediaError
 from osediff_video import AsPublished, Encoding, Listener, Runner, Task, UpscaleOptions, VideoOptions
 from tests.support.media_files import sample_image, write_video
@@ -48,6 +51,18 @@ def test_a_wrong_type_names_the_field(owner, wrong):
 def test_a_word_is_no_switch_and_no_number(given):
     with pytest.raises(TypeError, match=f"^{next(iter(given))}: expected"):
         osediff_video.upscale("in.mkv", **given)
+
+
+class Sized(Protocol):
+    size: int
+
+
+@pytest.mark.parametrize(
+    "annotation", [NDArray[np.uint8], ArrayLike, NewType("Pixels", np.ndarray), TypeVar("T"), Sized, Any]
+)
+def test_no_form_of_a_librarys_annotation_refuses_a_valid_argument(annotation):
+    check_argument("source", np.zeros((8, 8), np.uint8), annotation)
+    check_argument("source", Path("in.png"), annotation | Path)
 
 
 def test_tasks_and_methods_name_a_wrong_type_too():
