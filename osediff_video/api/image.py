@@ -6,9 +6,10 @@ from os import PathLike
 from pathlib import Path
 from typing import overload
 
+import numpy as np
 from PIL import Image
 
-from image_core.arguments import AnyPath, check_arguments
+from image_core.arguments import AnyPath, check_argument, check_arguments
 from image_core.images import ImageArray, factor_between
 from image_core.options import AsPublished, Engine, Precision, UpscaleOptions
 from image_core.remarks import add_prefix
@@ -106,6 +107,7 @@ def upscale_image(
     from osediff_video.images.restore import check_nothing_is_lost, check_size_fits, restore_file
     from osediff_video.job.place_image import place_image
 
+    check_argument("source", source, np.ndarray | Image.Image | AnyPath)  # the decorator cannot test `ImageArray`
     settings = complete_options(model, scale, options)
     if scale is None and size is None:
         note_default_scale(model, options, report)
