@@ -62,7 +62,8 @@ class MovieMetadata:
 
     def add_key(self, name: str, text: str) -> None:
         """Add a text item to moov/meta, unless it has one of this name."""
-        self.keys.setdefault(name.encode(), pack_boxes([Box(b"data", UTF8_DATA + text.encode())]))
+        data = UTF8_DATA + text.encode(errors="surrogateescape")  # a source's tag keeps its bytes
+        self.keys.setdefault(name.encode(errors="surrogateescape"), pack_boxes([Box(b"data", data)]))
 
     def add_location(self, coordinates: str) -> None:
         """Add the box in which Android looks for a location, unless there is one. coordinates: by ISO 6709."""
