@@ -13,7 +13,6 @@ from av.video.stream import VideoStream
 
 from image_core.errors import MediaError
 from image_core.storage.reading import describe_failure
-from image_core.storage.text import AS_WINDOWS
 from osediff_video.media.reading.feed import Feed
 from osediff_video.media.reading.stdin import Replay, standard_input
 from osediff_video.media.reading.timeline import with_true_stamps
@@ -30,6 +29,9 @@ FAR_AHEAD = {"analyzeduration": "120000000", "probesize": "200000000"}
 
 LOCAL = {"protocol_whitelist": "file,crypto,data"}
 """What a playlist may refer to. It is FFmpeg's default for a file name, but a file object has no limit."""
+
+KEEP_BYTES = "surrogateescape"
+"""The `metadata_errors` of every container that reads or writes a source's tags: they need not be UTF-8."""
 
 PLAYLISTS = ("hls", "dash", "concat", "imf")
 """Formats for which FFmpeg itself opens other files."""
@@ -83,7 +85,7 @@ def open_demuxer(path: Path, options: dict[str, str]) -> Iterator[InputContainer
             if isinstance(source, Feed):
                 stack.callback(source.release)
             container = av.open(
-                source, "r", options=options, container_options=LOCAL, metadata_errors=AS_WINDOWS, timeout=IO_TIMEOUT_S
+                source, "r", options=options, container_options=LOCAL, metadata_errors=KEEP_BYTES, timeout=IO_TIMEOUT_S
             )
         except (av.FFmpegError, ValueError, OSError) as error:
             raise MediaError(

@@ -9,9 +9,8 @@ import av
 from av.container import OutputContainer
 from av.video.stream import VideoStream
 
-from image_core.storage.text import AS_WINDOWS
 from osediff_video.images.record import find_record
-from osediff_video.media.container import open_container
+from osediff_video.media.container import KEEP_BYTES, open_container
 from osediff_video.media.yuv import black_frame
 
 STATISTICS = ("BPS", "DURATION", "NUMBER_OF_", "_STATISTICS_", "ENCODER", "ALPHA_MODE")
@@ -93,10 +92,10 @@ def missing_tags(tags: dict[str, str], container_format: str) -> list[str]:
     """Return which tags cannot be read back from a file of one black image with all of them."""
     written = io.BytesIO()
     try:
-        with av.open(written, "w", format=container_format) as output:
+        with av.open(written, "w", format=container_format, metadata_errors=KEEP_BYTES) as output:
             write_image(output, tags)
         written.seek(0)
-        with av.open(written, metadata_errors=AS_WINDOWS) as result:
+        with av.open(written, metadata_errors=KEEP_BYTES) as result:
             kept = {key.lower() for key in result.metadata}
     except (av.FFmpegError, ValueError):
         return sorted(tags)

@@ -11,7 +11,6 @@ from av.stream import Disposition, Stream
 from av.subtitles.stream import SubtitleStream
 from av.subtitles.subtitle import AssSubtitle, SubtitleSet
 
-from image_core.storage.text import decode_text
 from osediff_video.media.container import refine
 from osediff_video.media.cut import WHOLE, Cut
 from osediff_video.media.image_subtitles import MOVERS
@@ -38,6 +37,8 @@ class StreamCopy:
     stream: Stream
     unreadable = 0
     """Number of lines of text that could not be converted."""
+    is_utf8 = True
+    """False once a line that has to be converted is in another encoding."""
 
     def __init__(self, stream: Stream, output: OutputContainer, cut: Cut) -> None:
         self.stream = add_copy(output, stream)
@@ -139,7 +140,11 @@ class SubtitleConverter(StreamCopy):
     def decoded(self, packet: Packet) -> Line | None:
         """Return the text of a packet; None where it holds none."""
         try:
-            result = self.source.decode2(in_utf8(packet, self.source.codec_context.name))
+            read_subtitle_text(packet).decode()  # FFmpeg's decoders refuse anything but UTF-8
+            result = self.source.decode2(packet)
+        except UnicodeDecodeError:
+            self.is_utf8 = False
+            return None
         except av.FFmpegError:
             self.unreadable += 1
             return None
@@ -170,11 +175,27 @@ class SubtitleConverter(StreamCopy):
         return [result]
 
 
-def in_utf8(packet: Packet, codec: str) -> Packet:
-    """Return a packet of text in UTF-8, without which FFmpeg refuses it; MP4's own format begins with a length."""
+class SubtitleUnpacker(SubtitleConverter):
+    """Copy the text of MP4 subtitles to SubRip without decoding it. Styles are lost."""
+
+    def convert(self, packet: Packet) -> list[Packet]:
+        text = read_subtitle_text(packet)
+        if not text:  # MP4 fills the gaps between lines with empty ones
+            return []
+        line = with_data(packet, text)
+        if self.cut and not self.move(line):
+            return []
+        line.stream = self.stream
+        return [line]
+
+
+def read_subtitle_text(packet: Packet) -> bytes:
+    """Return the text in a subtitle packet. In MP4, its length comes before it, and binary styles after it."""
     data = bytes(packet)
-    text = data if codec == "mov_text" else decode_text(data).encode()
-    return packet if text == data else with_data(packet, text)
+    if codec_name(packet.stream) != "mov_text":
+        return data
+    length = int.from_bytes(data[:2])
+    return data[2 : 2 + length]
 
 
 def with_data(packet: Packet, data: bytes) -> Packet:

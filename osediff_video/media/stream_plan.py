@@ -13,9 +13,8 @@ from av.video.stream import VideoStream
 
 from image_core.errors import OutputError
 from image_core.storage.reading import open_input
-from image_core.storage.text import AS_WINDOWS
 from osediff_video.images.record import CREDENTIALS, CREDENTIALS_NAME
-from osediff_video.media.container import FILE, open_container, video_stream
+from osediff_video.media.container import FILE, KEEP_BYTES, open_container, video_stream
 from osediff_video.media.file_metadata import list_metadata_losses, read_file_metadata
 from osediff_video.media.file_tags import lost_tags
 from osediff_video.media.matroska import unread_features
@@ -54,7 +53,8 @@ class StreamPlan:
     """Describe one stream of the source and what happens to it; index -1 is of the file itself: chapters, tags.
 
     action: "upscale", "copy", "convert" (to the codec `to`), "attach" (a cover as an attachment), "rewrite" (its
-    content is written from elsewhere) or "drop". reason, remedy: why not a plain copy, and what would keep it.
+    content is written from elsewhere), "unpack" (MP4 subtitles as plain text) or "drop".
+    reason, remedy: why not a plain copy, and what would keep it.
     window: the crop that image subtitles are rewritten for. sample_rate: of converted audio, if not the source's.
     """
 
@@ -90,6 +90,7 @@ class StreamPlan:
             "copy": "is copied",
             "drop": "is left out",
             "convert": f"becomes {self.to}",
+            "unpack": f"becomes {self.to}",
             "attach": "becomes an attachment",
             "rewrite": "is kept",
         }[self.action]
@@ -262,7 +263,7 @@ def accepts(container_format: str, stream: Stream) -> bool:
         return False  # its decoder takes the number of samples from the duration of the file, which is another one here
     written = io.BytesIO()
     try:
-        with av.open(written, "w", format=container_format) as trial:
+        with av.open(written, "w", format=container_format, metadata_errors=KEEP_BYTES) as trial:
             added = add_copy(trial, stream)
             trial.start_encoding()
             if stream.type in ("audio", "data"):  # some headers are taken that no packet, or no end, may follow
@@ -277,7 +278,7 @@ def is_readable(written: io.BytesIO, stream: Stream) -> bool:
     if not codec_name(stream):
         return False
     written.seek(0)
-    with av.open(written, metadata_errors=AS_WINDOWS) as container:
+    with av.open(written, metadata_errors=KEEP_BYTES) as container:
         return [(copy.type, codec_name(copy)) for copy in container.streams] == [(stream.type, codec_name(stream))]
 
 
@@ -293,13 +294,20 @@ def add_copy(output: OutputContainer, stream: Stream) -> Stream:
     """Add a stream to `output` that takes the packets of `stream` as they are."""
     if stream.type == "attachment":
         name = stream.metadata.get("filename", f"attachment_{stream.index}")
-        return output.add_attachment(name, stream.mimetype or "application/octet-stream", stream.data)  # type: ignore[attr-defined]
+        return add_attachment(output, name, stream.mimetype or "application/octet-stream", stream.data)  # type: ignore[attr-defined]
     # opaque: a video stream's parameters exactly as they are, no encoder is ever opened
     added = output.add_stream_from_template(stream, opaque=True if stream.type == "video" else None)
     if isinstance(added, VideoStream):
         name_for_apple(added, output)
     elif codec_name(stream) == "dvdsub":
         added.codec_context.extradata = with_canvas(stream)
+    return added
+
+
+def add_attachment(output: OutputContainer, name: str, mimetype: str, data: bytes) -> Stream:
+    """Attach a file. Its name and type are set as tags, because PyAV's arguments must be valid UTF-8."""
+    added = output.add_attachment("", "", data)
+    added.metadata.update(filename=name, mimetype=mimetype)
     return added
 
 

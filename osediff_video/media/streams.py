@@ -21,9 +21,9 @@ from osediff_video.media.file_tags import carried_tags, timecode_at
 from osediff_video.media.payload import PayloadDigest, Payloads, is_content, numbered
 from osediff_video.media.reading.edits import Edits
 from osediff_video.media.reading.timeline import Timeline, frame_rate
-from osediff_video.media.remux import StreamCopy, SubtitleConverter, SubtitleMerger, SubtitleMover
+from osediff_video.media.remux import StreamCopy, SubtitleConverter, SubtitleMerger, SubtitleMover, SubtitleUnpacker
 from osediff_video.media.slow_motion import AudioStretcher, slow_packet
-from osediff_video.media.stream_plan import StreamPlan, add_copy
+from osediff_video.media.stream_plan import StreamPlan, add_attachment, add_copy
 from osediff_video.types import Jump, number_of
 
 ONE_AT_A_TIME = ("mov_text",)
@@ -86,13 +86,17 @@ class OtherStreams:
                 transcoder = AudioStretcher if self.cut.slowdown > 1 else AudioTranscoder
                 self.remuxers[plan.index] = transcoder(stream, self.output, self.cut, plan.to, plan.sample_rate)
             added = self.remuxers[plan.index].stream
+        elif plan.action == "unpack":
+            assert isinstance(stream, SubtitleStream)
+            self.remuxers[plan.index] = SubtitleUnpacker(stream, self.output, self.cut, plan.to)
+            added = self.remuxers[plan.index].stream
         elif plan.action == "attach":
             image = next((packet for packet in self.container.demux(stream) if packet.size), None)
             self.container.seek(0)
             if image is None:
                 return
             name = stream.metadata.get("filename") or f"cover.{plan.to.split('/')[1].replace('jpeg', 'jpg')}"
-            added = self.output.add_attachment(name, plan.to, bytes(image))
+            added = add_attachment(self.output, name, plan.to, bytes(image))
         else:
             return
         tags = carried_tags(stream.metadata, self.output.format.name)
@@ -174,6 +178,11 @@ class OtherStreams:
             return {}
         names = numbered(self.output.streams, self.filled)
         return {names[index]: digest.hexdigest() for index, digest in self.digests.items() if index in names}
+
+    @property
+    def not_utf8(self) -> set[int]:
+        """Return the source's indices of the subtitles that cannot be converted as text, known at the end."""
+        return {index for index, remuxer in self.remuxers.items() if not remuxer.is_utf8}
 
     @property
     def notes(self) -> list[str]:

@@ -178,19 +178,6 @@ def test_sound_that_a_container_refuses_is_converted_and_stays_in_sync(tmp_path)
     assert result.verification.ok and abs(result.verification.sound_error_s) <= Fraction(1, 1000)
 
 
-def test_subtitles_and_tags_from_windows_keep_their_letters(tmp_path):
-    source = write_rich(tmp_path / "in.mkv", 5)
-    data = source.read_bytes()
-    for before, after in ((b"Hello", b"H\xe9llo"), (b"Everything", b"\xc9verything"), (b"Part 1", b"P\xe4rt 1")):
-        assert before in data
-        data = data.replace(before, after)
-    source.write_bytes(data)
-    copy(source, tmp_path / "out.mp4")
-    streams, chapters, tags = held(tmp_path / "out.mp4")
-    assert any("Héllo".encode() in line for _, _, line in streams["subtitle"][0][2])
-    assert chapters[0][1] == "Pärt 1" and tags["title"] == "Éverything"
-
-
 @pytest.mark.parametrize(("suffix", "action"), [(".mov", "rewrite"), (".mp4", "rewrite"), (".mkv", "rewrite")])
 def test_time_code_stays(tmp_path, suffix, action):
     from osediff_video.suffixes import CONTAINERS

@@ -4,7 +4,7 @@ import itertools
 import math
 from collections.abc import Iterator
 from contextlib import ExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 from typing import BinaryIO
@@ -16,7 +16,7 @@ from av.video.stream import VideoStream
 
 from image_core.errors import MediaError, OutputError
 from osediff_video.images.record import with_sentence
-from osediff_video.media.container import ffmpeg_name, open_container, reason
+from osediff_video.media.container import KEEP_BYTES, ffmpeg_name, open_container, reason
 from osediff_video.media.cut import WHOLE, Cut
 from osediff_video.media.file_metadata import MOVIES, read_file_metadata
 from osediff_video.media.payload import PayloadDigest, Payloads, numbered
@@ -27,6 +27,7 @@ from osediff_video.media.writing.constant_rate import state_rate
 from osediff_video.media.writing.display_size import reserve_display_size, write_display_size
 from osediff_video.media.writing.movie_boxes import reserve_boxes, write_boxes
 from osediff_video.media.writing.segment import Segment
+from osediff_video.media.writing.subtitle_files import SubtitleFile, extract_subtitles
 from osediff_video.metadata.movie import MovieMetadata
 from osediff_video.metadata.xmp_geometry import resize_xmp, set_orientation
 from osediff_video.suffixes import CONTAINERS
@@ -76,10 +77,12 @@ class Assembled:
 
     notes: what the user should know.
     payloads: digests of the encoded images and of the copied streams.
+    subtitles: those that the file cannot hold, for `write_subtitle_files`.
     """
 
     notes: list[str]
     payloads: Payloads
+    subtitles: tuple[SubtitleFile, ...] = ()
 
 
 def assemble(assembly: Assembly, part: Path, suffix: str) -> Assembled:
@@ -114,6 +117,8 @@ def assemble(assembly: Assembly, part: Path, suffix: str) -> Assembled:
                 others.mux_until(None)
             payloads = {numbered(output.streams, {video.index})[video.index]: payload.hexdigest()}
             assembled = Assembled(others.notes, payloads | others.payloads) if others else Assembled([], payloads)
+        if others is not None and others.not_utf8:
+            return assemble_without_subtitles(assembly, others.not_utf8, part, suffix)
         if boxes:
             write_boxes(part, boxes)
         if aspect:
@@ -126,6 +131,19 @@ def assemble(assembly: Assembly, part: Path, suffix: str) -> Assembled:
             f"{part}: joining the segments failed ({reason(error)}); all finished frames are kept: make room or "
             "choose another container and run again"
         ) from error
+
+
+def assemble_without_subtitles(assembly: Assembly, indices: set[int], part: Path, suffix: str) -> Assembled:
+    """Write `part` again without some subtitle streams, and return those as files.
+
+    Any line may be the first that is not UTF-8, so finding out in advance would cost every job a pass over its source.
+    """
+    assert assembly.source is not None
+    kept = [plan for plan in assembly.streams if plan.index not in indices]
+    left_out = [plan for plan in assembly.streams if plan.index in indices]
+    files = [extract_subtitles(assembly.source, plan, assembly.cut, assembly.jumps) for plan in left_out]
+    assembled = assemble(replace(assembly, streams=kept), part, suffix)
+    return replace(assembled, subtitles=tuple(filter(None, files)))
 
 
 def pad_transport_stream(path: Path) -> None:
@@ -190,7 +208,7 @@ def open_output(
         if (movie := math.lcm(1000, scale)) <= LARGEST_TIMESCALE:
             options["movie_timescale"] = str(movie)
     name = ffmpeg_name(file) if isinstance(file, Path) else file
-    return av.open(name, "w", format=container_format, container_options=options)
+    return av.open(name, "w", format=container_format, container_options=options, metadata_errors=KEEP_BYTES)
 
 
 def add_video_copy(output: OutputContainer, template: VideoStream, assembly: Assembly) -> VideoStream:

@@ -14,8 +14,7 @@ from av.stream import Stream
 from av.video.stream import VideoStream
 
 from image_core.errors import OutputError
-from image_core.storage.text import AS_WINDOWS
-from osediff_video.media.container import open_container, readable_packets
+from osediff_video.media.container import KEEP_BYTES, open_container, readable_packets
 from osediff_video.media.cut import Cut
 from osediff_video.media.payload import is_content, numbered
 from osediff_video.media.stream_plan import StreamPlan, accepts
@@ -51,7 +50,7 @@ def rehearse(source: Path, streams: list[StreamPlan], container_format: str, inf
                 places = {index: names.get(remuxer.stream.index) for index, remuxer in others.remuxers.items()}
                 made = set(names.values())
         written.seek(0)
-        with av.open(written, "r", format=container_format, metadata_errors=AS_WINDOWS) as result:
+        with av.open(written, "r", format=container_format, metadata_errors=KEEP_BYTES) as result:
             filled = {packet.stream.index for packet in result.demux() if is_content(packet)}
             held = set(numbered(result.streams, filled).values())
     except (av.FFmpegError, ValueError, OSError) as error:
