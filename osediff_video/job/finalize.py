@@ -34,6 +34,7 @@ from osediff_video.media.writing.frames import export_folder
 from osediff_video.media.writing.headers import decoding_differences
 from osediff_video.media.writing.reencode import PassProgress
 from osediff_video.media.writing.segment import Segment
+from osediff_video.media.writing.subtitle_files import write_subtitle_files
 from osediff_video.placing import put_in_place
 from osediff_video.plan import VideoPlan
 from osediff_video.sources.sampling import find_sampling
@@ -82,6 +83,7 @@ def finish_job(
         announce("verifying the result")
         check = verify_result(plan, part, assembled.payloads, track, segments, cut, faults, stored)
         notes += [*track_notes, *assembled.notes]
+        notes += write_subtitle_files(assembled.subtitles, plan.path, plan.target)
     else:
         export_images(plan, folder, encoded, part, made, progress)
         check = None
