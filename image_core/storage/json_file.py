@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any, NoReturn
 
 from image_core.errors import CheckpointError
-from image_core.storage.text import MAX_BYTES, decode_text
+from image_core.storage.text import MAX_BYTES, NOT_UTF8
 
 
 def read_object(path: Path, what: str, missing: str = "missing") -> dict[str, Any]:
@@ -29,7 +29,9 @@ def read_json(path: Path, missing: str = "missing") -> Any:
             content = file.read(MAX_BYTES + 1)
         if len(content) > MAX_BYTES:
             raise CheckpointError(f"{path}: longer than {MAX_BYTES >> 20} MiB, which no such file is")
-        return json.loads(decode_text(content), parse_constant=_refuse_constant)
+        return json.loads(content, parse_constant=_refuse_constant)
+    except UnicodeDecodeError as error:
+        raise CheckpointError(f"{path}: cannot be read: {NOT_UTF8}") from error
     except RecursionError as error:
         raise CheckpointError(f"{path}: cannot be read: nested too deeply for JSON of this kind") from error
     except (OSError, ValueError) as error:

@@ -7,14 +7,12 @@ import pytest
 
 from cli.jobs.typed import as_meant, number_words
 from image_core.errors import MediaError
-from image_core.storage.text import parse_toml, read_text
 from osediff_video.parsing import parse_rate, parse_size, parse_time
 from osediff_video.shots.cuts import read_cut_list
 from osediff_video.shots.shot_list import read_shot_list
 from train.data.files import caption
 
-ENCODINGS = ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "cp1252")
-"""The last two without a mark, as Notepad and PowerShell write them."""
+ENCODINGS = ("utf-8", "utf-8-sig")
 
 
 @pytest.mark.parametrize(("words", "seconds"), [
@@ -102,10 +100,11 @@ def test_mistakes_are_named_with_their_line(tmp_path):
     path.write_text("# none\n")
     with pytest.raises(MediaError, match="lists no scene changes"):
         read_cut_list(path)
-    with pytest.raises(ValueError, match="line 2: a number of"):
-        parse_toml("a = 1\nb = " + "9" * 5000)
-    with pytest.raises(ValueError, match="line 2: nested too deeply"):
-        parse_toml("a = 1\nb = " + "[" * 3000)
-    path.write_bytes(bytes(range(256)))
-    with pytest.raises(ValueError, match="no text"):
-        read_text(path)
+
+
+@pytest.mark.parametrize("read", [read_cut_list, read_shot_list])
+def test_another_encoding_is_refused_with_the_name_of_the_file(tmp_path, read):
+    path = tmp_path / "list.txt"
+    path.write_text("1\n", encoding="utf-16")
+    with pytest.raises(MediaError, match=r"list\.txt.*save it as UTF-8"):
+        read(path)
