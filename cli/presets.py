@@ -1,5 +1,7 @@
 """Define the commands `osediff-video presets ...`, and the option by which a command takes its defaults from one."""
 
+import os
+from pathlib import Path
 from typing import Any
 
 import click
@@ -7,7 +9,9 @@ from click.core import ParameterSource
 
 from cli.help import PRESET, Group, command, option
 from cli.printing import say, write
+from image_core.errors import OutputError
 from image_core.option_spec import specs_of
+from osediff_video.suffixes import PIPE
 
 
 def take_defaults(ctx: click.Context, _: click.Parameter, name: str | None) -> None:
@@ -69,13 +73,36 @@ def list_presets() -> None:
 
 @command()
 @click.argument("name", metavar="NAME|FILE")
-def show(name: str) -> None:
+@click.option(
+    "-o", "--output", type=click.Path(path_type=Path), default=PIPE, metavar="FILE",
+    help="Write the preset to this file, in UTF-8, instead of printing it.",
+)  # fmt: skip
+@click.option("--overwrite", is_flag=True, help="Replace an existing file.")
+def show(name: str, output: Path, overwrite: bool) -> None:
     """Check a preset and print it with its explanations, as a template for your own."""
     from osediff_video.resolve.presets import preset_text, read_preset
 
     read_preset(name)
-    for line in preset_text(name).splitlines():
-        write(line)
+    text = preset_text(name)
+    if output == PIPE:
+        for line in text.splitlines():
+            write(line)
+    else:
+        save_preset_text(text, output, overwrite)
+
+
+def save_preset_text(text: str, path: Path, overwrite: bool) -> None:
+    """Write a preset to a file. Raises OutputError."""
+    from image_core.storage.files import write_whole
+
+    if path.exists() and not path.is_file():  # a rename would replace a device such as /dev/null
+        raise OutputError(f"{path}: is not a file; give --output a file name such as mine.toml")
+    if os.path.lexists(path) and not overwrite:
+        raise OutputError(f"{path}: already exists; choose another --output, or --overwrite")
+    try:
+        write_whole(path, text)
+    except OSError as error:
+        raise OutputError(f"{path}: cannot be written ({error.strerror})") from error
 
 
 @click.group(cls=Group)

@@ -192,9 +192,7 @@ def test_commands_of_a_page_run_in_their_order(page, here, request):
     for words in SCRIPTS[page]:
         if not any(re.search(pattern, " ".join(words)) for pattern in NOT_RUN):
             prepare(words, request)
-            printed = run(small(words))
-            if words[:2] == ["presets", "show"]:
-                (here / "mine.toml").write_text(printed)
+            run(small(words))
 
 
 def test_every_exception_is_needed():

@@ -40,6 +40,20 @@ def test_each_preset_is_sound_and_explains_itself(name):
     assert run("presets", "show", name).splitlines() == lines
 
 
+def test_show_writes_utf_8_and_replaces_a_file_only_on_request(tmp_path):
+    source = tmp_path / "source.toml"
+    source.write_text('summary = "Плёнки"\n', encoding="utf-8-sig")
+    mine = tmp_path / "mine.toml"
+    run("presets", "show", source, "-o", mine)
+    assert "--overwrite" in run("presets", "show", "vhs", "-o", mine, code=1)
+    assert mine.read_text(encoding="utf-8") == 'summary = "Плёнки"\n'
+    run("presets", "show", "vhs", "-o", mine, "--overwrite")
+    assert mine.read_text(encoding="utf-8") == preset_text("vhs")
+    assert "not a file" in run("presets", "show", "vhs", "-o", tmp_path, "--overwrite", code=1)
+    assert "b.toml" in run("presets", "show", "vhs", "-o", tmp_path / "a" / "b.toml", code=1)
+    assert set(tmp_path.iterdir()) == {source, mine}
+
+
 def test_the_list_names_every_preset_with_its_summary():
     output = run("presets", "list")
     assert preset_names() == sorted(path.stem for path in SHIPPED.iterdir())
