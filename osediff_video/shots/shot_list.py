@@ -98,7 +98,8 @@ def read_shot_list(path: Path) -> tuple[ShotSettings, ...]:
     for place in ("number", "start_s"):
         places = [value for shot in shots if (value := getattr(shot, place)) is not None]
         if (twice := next((value for value, count in Counter(places).items() if count > 1), None)) is not None:
-            raise MediaError(f"{path}: two tables have the {place.removesuffix('_s')} {float(twice):g}")
+            shown = twice if place == "number" else f"{float(twice):g}"  # a number can be too large for a float
+            raise MediaError(f"{path}: two tables have the {place.removesuffix('_s')} {shown}")
     return shots
 
 

@@ -233,6 +233,7 @@ def test_what_the_file_says_is_part_of_the_job(video, generator):
         ("[[shot]]\nnumber = 1\ntemporal_strength = 1", "temporal_strength must be above 0"),
         ('[[shot]]\nnumber = 1\ncolor_fix = "x"', "color_fix must be one of"),
         ("[[shot]]\nnumber = 1\n[[shot]]\nnumber = 1", "two tables have the number 1"),
+        pytest.param(f"[[shot]]\nnumber = {10**500}\n" * 2, "two tables have the number 10", id="too large a float"),
         ("[[shot]]\nstart = 0\n[[shot]]\nstart = 0.0", "two tables have the start 0"),
     ],
 )
