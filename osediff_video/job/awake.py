@@ -1,7 +1,6 @@
 """Keep the computer from sleeping during a long job."""
 
 import os
-import subprocess
 import sys
 import threading
 from collections.abc import Callable, Iterator
@@ -10,9 +9,6 @@ from contextvars import ContextVar
 
 AFTER_S = 30.0
 """No system sleeps sooner, so a short job asks nothing of it."""
-
-LOGIND = ("systemd-inhibit", "--what=sleep", "--who=osediff-video", "--why=Upscaling", "cat")
-"""Holds its lock until its input closes, so also a killed job releases it."""
 
 _IS_HELD = ContextVar("is_held", default=False)
 
@@ -29,7 +25,7 @@ def staying_awake(report: Callable[[str], None] = lambda _: None) -> Iterator[No
     ended = threading.Event()
 
     def hold() -> None:
-        if ended.wait(AFTER_S) or hold_with_wakepy(ended) or not has_desktop() or hold_with_logind(ended):
+        if ended.wait(AFTER_S) or hold_with_wakepy(ended) or not has_desktop():
             return
         report("note: this computer cannot be kept awake; turn off automatic sleep in its power settings")
 
@@ -51,15 +47,6 @@ def hold_with_wakepy(ended: threading.Event) -> bool:
 
         with keep.running(on_fail="error"):
             ended.wait()
-    return ended.is_set()
-
-
-def hold_with_logind(ended: threading.Event) -> bool:
-    """Do the same on the Linux desktops that wakepy does not support, such as Xfce."""
-    quiet = subprocess.DEVNULL
-    with suppress(OSError), subprocess.Popen(LOGIND, stdin=subprocess.PIPE, stdout=quiet, stderr=quiet) as lock:
-        while lock.poll() is None and not ended.wait(1):
-            pass
     return ended.is_set()
 
 

@@ -1,7 +1,5 @@
 """What differs between systems, as far as any system can test it. Needs no torch."""
 
-import os
-import subprocess
 import sys
 import threading
 from pathlib import Path
@@ -90,21 +88,13 @@ def test_a_library_whose_dll_does_not_load_is_named(tmp_path, monkeypatch, failu
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize(("desktop", "logind"), [(True, True), (True, False), (False, False)])
-def test_a_desktop_that_wakepy_refuses_gets_logind_or_a_note(monkeypatch, desktop, logind):
-    notes, locks, settled, popen = [], [], threading.Event(), subprocess.Popen
-
-    def start(*arguments, **settings):
-        locks.append(popen(*arguments, **settings))
-        if logind:
-            settled.set()
-        return locks[-1]
-
+@pytest.mark.parametrize("desktop", [True, False])
+def test_a_desktop_that_wakepy_refuses_gets_a_note(monkeypatch, desktop):
+    notes = []
+    asked = threading.Event()
     monkeypatch.setitem(sys.modules, "wakepy", None)
     monkeypatch.setattr(awake, "AFTER_S", 0)
-    monkeypatch.setattr(awake, "has_desktop", lambda: desktop or settled.set())
-    monkeypatch.setattr(awake, "LOGIND", [sys.executable, "-S", "-c", "input()"] if logind else [os.devnull])
-    monkeypatch.setattr(awake.subprocess, "Popen", start)
-    with awake.staying_awake(lambda note: (notes.append(note), settled.set())):
-        assert settled.wait(60) and [lock.poll() for lock in locks] == [None] * logind
-    assert all(lock.wait(60) is not None for lock in locks) and len(notes) == (desktop and not logind)
+    monkeypatch.setattr(awake, "has_desktop", lambda: asked.set() or desktop)
+    with awake.staying_awake(notes.append):
+        assert asked.wait(60)
+    assert len(notes) == desktop
