@@ -37,10 +37,10 @@ def replacing(path: Path) -> Iterator[Path]:
     os.close(os.open(part, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o666))
     try:
         yield part
+        flush_to_disk(part)  # first: it opens the file for writing, which the kept permissions may forbid
         if path.is_file() and not path.is_symlink():
             with suppress(OSError):  # many shares have no permissions
                 part.chmod(path.stat().st_mode & 0o777)
-        flush_to_disk(part)
         part.replace(path)
     finally:
         part.unlink(missing_ok=True)

@@ -2,7 +2,6 @@
 
 import os
 import re
-import secrets
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
@@ -11,6 +10,7 @@ from typing import NamedTuple
 import numpy as np
 
 from image_core.errors import OutputError
+from image_core.storage.files import replacing
 from osediff_video.images.geometry import read_geometry
 from osediff_video.media.probe import probe
 from osediff_video.metadata.xmp import in_any_encoding
@@ -147,12 +147,8 @@ def subtract_turn(stated: Orientation, applied: Orientation) -> int:
 
 def write_copy(path: Path, data: bytes, original: Path) -> None:
     """Write a file whole or not at all, with the date of its original."""
-    part = path.with_name(f".osediff.{secrets.token_hex(8)}.part")
-    try:
+    with replacing(path) as part:
         part.write_bytes(data)
         status = original.stat()
         with suppress(OSError):  # some network drives refuse
             os.utime(part, ns=(status.st_atime_ns, status.st_mtime_ns))
-        part.replace(path)
-    finally:
-        part.unlink(missing_ok=True)
