@@ -7,8 +7,8 @@ from pathlib import Path
 import platformdirs
 
 from cli.web_ui.form import offered_options
-from cli.web_ui.json_files import replace_file
 from cli.web_ui.request import Request
+from image_core.storage.files import write_whole
 from osediff_video import Encoding, Preset, PresetError, UpscaleOptions, VideoOptions, read_preset
 
 SAVED = "saved:"
@@ -38,11 +38,12 @@ def save_preset(name: str, request: Request, overwrite: bool = False) -> Path:
     """Write the settings of a request and return the file. Raises PresetError, ValueError or OSError."""
     if not 0 < len(name) <= LONGEST_NAME or not name.isprintable() or NOT_PORTABLE.search(name):
         raise PresetError(f'Enter a plain file name of up to {LONGEST_NAME} characters, without \\ / : * ? " < > |')
-    path, data = get_presets_folder() / f"{name}.toml", format_preset(name, request).encode()
+    path = get_presets_folder() / f"{name}.toml"
+    text = format_preset(name, request)
     if path.exists() and not overwrite:
         raise PresetError("A preset of this name already exists; enter another name")
     path.parent.mkdir(parents=True, exist_ok=True)
-    replace_file(path, data)
+    write_whole(path, text)
     return path
 
 

@@ -1,6 +1,7 @@
 """The page without a browser: its words are the command's, its folders are walls, its sentences are plain."""
 
 import asyncio
+import errno
 import itertools
 import os
 import socket
@@ -205,13 +206,14 @@ def test_of_a_broken_upload_nothing_is_left(tmp_path, monkeypatch):
     assert asyncio.run(receive(tmp_path, "a.mp4", chunks(b"ab", b"cd"))).read_bytes() == b"abcd"
 
 
-@pytest.mark.skipif(not Path("/dev/full").exists(), reason="needs /dev/full")
-def test_the_queue_survives_a_full_disk(tmp_path):
+def test_the_queue_survives_a_full_disk(tmp_path, monkeypatch):
+    def fail(_):
+        raise OSError(errno.ENOSPC, "No space left on device")
+
     (tmp_path / "in.mp4").touch()
     queue = Queue(tmp_path / "queue", lambda *_: Outcome(True, ()))
     queue.add(Request(str(tmp_path / "in.mp4"), str(tmp_path / "a.mp4")))
-    for number in (1, 2):
-        (queue.folder / f"{number:06d}.part").symlink_to("/dev/full")
+    monkeypatch.setattr("image_core.storage.files.flush_to_disk", fail)
     with pytest.raises(OutputError, match=r"queue.*No space left"):
         queue.add(Request(str(tmp_path / "in.mp4"), str(tmp_path / "b.mp4")))
     with queue:
