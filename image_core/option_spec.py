@@ -6,6 +6,7 @@ The flag, the preset and scene keys, the job's record, the reference and the web
 import math
 import os
 import re
+import sys
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import MISSING, dataclass, field, fields
@@ -111,6 +112,8 @@ class OptionSpec:
         kinds: dict[str, Any] = {"bool": bool, "number": int if self.integer else Real, "choice": str, "text": str}
         is_exact = isinstance(value, kinds[self.kind]) and isinstance(value, bool) == (self.kind == "bool")
         if not is_exact and not (self.auto and value == "auto"):
+            raise self._refusal(value)
+        if isinstance(value, int) and abs(value) > sys.float_info.max:  # it would overflow where it is used
             raise self._refusal(value)
         return self.checked(value)
 

@@ -132,6 +132,7 @@ def test_a_scale_in_python_overrides_the_size_of_a_preset(tmp_path):
         ("[image]\nbatch = 1.5\n", "batch must be a whole number, got 1.5"),
         ('[image]\ncolor_fix = "warm"\n', "color_fix must be one of auto, adain, wavelet, none, got 'warm'"),
         ('[video]\ndeinterlace = ["on"]\n', "deinterlace must be one of"),
+        pytest.param(f"[encoding]\ncrf = {10**500}\n", "crf must be a number", id="too large a float"),
         ('[video]\nfps = "fast"\n', "fps: expected a number such as 24"),
         ("[video]\nfps = 0\n", "fps must be above 0"),
         ("[video]\nstart_s = 3\n", "start_s is a matter of a single run"),
