@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
+from humanize import naturalsize
 
 from cli.flags import flag
 from cli.help import MODEL, OUTPUT, SIZE, command, option
@@ -15,7 +16,7 @@ from cli.jobs.typed import names_folder
 from cli.jobs.value_types import Time
 from cli.model_options import build_upscaler, image_options
 from cli.printing import say
-from cli.units import clock, size_of
+from cli.units import clock
 from cli.video_options import encoding, job_options, overwrite_option, video_options
 from osediff_video.options import Order
 from osediff_video.suffixes import is_photo, split_pattern
@@ -105,7 +106,7 @@ def tell_sample(sample: "Sample", target: Path) -> None:
     if sample.whole_s is not None:
         say(
             f"measured: {1 / sample.frame_s:.2f} fps; the whole video of about {sample.whole_frames} frames would take "
-            f"{clock(sample.whole_s)} (h:mm:ss or m:ss) here, file size about {size_of(sample.whole_bytes or 0)}"
+            f"{clock(sample.whole_s)} (h:mm:ss or m:ss) here, file size about {naturalsize(sample.whole_bytes or 0)}"
         )
     else:
         say(f"measured: {1 / sample.frame_s:.2f} fps; the video does not say how many frames it has")

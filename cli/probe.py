@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
+from humanize import naturalsize
 
 from cli.help import OUTPUT, command, option
 from cli.jobs.batch import create_models
@@ -18,7 +19,7 @@ from cli.jobs.progress import plan_facts
 from cli.jobs.sources import is_video_folder, jobs, video_target
 from cli.jobs.typed import names_folder
 from cli.printing import named_as_given, say, write
-from cli.units import clock, size_of
+from cli.units import clock
 from cli.verbosity import create_reporter
 from cli.video_options import job_options, read_settings
 from image_core.controls import KINDS, USING
@@ -232,7 +233,7 @@ def tell_estimate(facts: dict[str, Any]) -> None:
     """Print what `measure` returned, if anything."""
     if found := facts.get("estimate"):
         time = "unknown" if found["seconds"] is None else clock(found["seconds"])
-        size = "unknown" if found["bytes"] is None else size_of(found["bytes"])
+        size = "unknown" if found["bytes"] is None else naturalsize(found["bytes"])
         write(f"{'estimate':10} time {time}, file size {size}")
 
 

@@ -1,4 +1,4 @@
-"""Write durations and file sizes as text."""
+"""Write durations and counts as text."""
 
 
 def clock(seconds: float) -> str:
@@ -14,14 +14,6 @@ def format_duration(seconds: float) -> str:
         if seconds >= 2 * length_s:
             return format_count(round(seconds / length_s), unit)
     return format_count(max(1, round(seconds / 60)), "minute")
-
-
-def size_of(count: int) -> str:
-    """Return a number of bytes in a unit that reads well."""
-    for unit, size in (("GB", 1e9), ("MB", 1e6)):
-        if count >= size:
-            return f"{count / size:.1f} {unit}"
-    return f"{max(1, round(count / 1e3))} kB"
 
 
 def format_count(count: int, noun: str) -> str:

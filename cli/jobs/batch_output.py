@@ -7,13 +7,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
+from humanize import naturalsize
 
 from cli.jobs.batch import explain_failure, raise_failure
 from cli.jobs.best_hint import suggest_best_once
 from cli.jobs.image_size import list_size_warnings
 from cli.jobs.progress import ImageProgress, VideoPrinter, create_video_printer
 from cli.printing import say, write
-from cli.units import clock, format_count, format_duration, size_of
+from cli.units import clock, format_count, format_duration
 from cli.verbosity import create_reporter
 from image_core.remarks import add_prefix
 from osediff_video.workflow.batch.listener import Listener
@@ -251,10 +252,10 @@ def sum_costs(costs: Sequence[Cost], free_bytes: int) -> dict[str, Any]:
 def show_costs(costs: Sequence[Cost], free_bytes: int) -> None:
     total = sum_costs(costs, free_bytes)
     duration = format_duration(total["seconds"])
-    size = size_of(total["bytes"])
+    size = naturalsize(total["bytes"])
     if any(cost.peak_bytes for cost in costs):
-        size = f"up to {size_of(total['peak_bytes'])} on the disk, of which {size} remain"
-    write(f"Expect roughly {duration} and {size}; {size_of(free_bytes)} are free.")
+        size = f"up to {naturalsize(total['peak_bytes'])} on the disk, of which {size} remain"
+    write(f"Expect roughly {duration} and {size}; {naturalsize(free_bytes)} are free.")
     if total["peak_bytes"] > free_bytes:
         say("warning: the disk is probably too small; make room, or choose another with --output")
 

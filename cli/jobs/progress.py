@@ -8,11 +8,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
+from humanize import naturalsize
 
 from cli.activity import clear_activity
 from cli.jobs.headline import bytes_of, hints, size_warning
 from cli.printing import has_terminal, printable, show_progress
-from cli.units import clock, format_count, size_of
+from cli.units import clock, format_count
 from cli.verbosity import create_reporter
 from image_core.remarks import Remark, add_prefix
 from osediff_video.progress import QUICK_IMAGE_S
@@ -121,8 +122,8 @@ class VideoPrinter(Listener):
             return f"{printable(self.source.name)}: final encode, pass {progress.final_pass} ({share:.0%})"
         expected = progress.total and max(progress.total, progress.frames)  # the total is an estimate
         total = f" of {expected} ({progress.frames / expected:.0%})" if expected else ""
-        size = f", file ~{size_of(progress.estimated_bytes)}" if progress.estimated_bytes else ""
-        rate = f"{progress.fps:.2f} fps{eta}{size}, RAM {size_of(self.measure_memory())}"
+        size = f", file ~{naturalsize(progress.estimated_bytes)}" if progress.estimated_bytes else ""
+        rate = f"{progress.fps:.2f} fps{eta}{size}, RAM {naturalsize(self.measure_memory())}"
         return f"{printable(self.source.name)}: frame {progress.frames}{total}, {rate}"
 
     def describe_activity(self, progress: "Progress") -> str:
@@ -166,7 +167,8 @@ class VideoPrinter(Listener):
         if check := result.verification:
             self.show_message(Remark(str(check)) if check.ok else str(check))
         size = bytes_of(result.target)
-        made = ", ".join(filter(None, (self.output, size_of(size) if size else "", f"{result.frames} frames{before}")))
+        shown_size = naturalsize(size) if size else ""
+        made = ", ".join(filter(None, (self.output, shown_size, f"{result.frames} frames{before}")))
         took = f"{result.elapsed_s:.1f} s" if result.elapsed_s < 60 else clock(result.elapsed_s)
         self.show_message(f"{result.target}: {made} in {took} ({rate})")
 

@@ -5,11 +5,13 @@ from collections import Counter
 from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
+from humanize import naturalsize
+
 from cli.jobs.batch_output import Cost, print_json, show_costs, sum_costs
 from cli.jobs.progress import ImageProgress, JsonVideoPrinter, VideoPrinter
 from cli.jobs.restore_hints import format_hints, shorten_command
 from cli.printing import say, write
-from cli.units import clock, format_count, size_of
+from cli.units import clock, format_count
 from cli.verbosity import create_reporter
 from image_core.models.catalogue import advise_best
 from image_core.remarks import Remark
@@ -49,7 +51,7 @@ class RestorePrinter(Listener):
         self.ended += 1
         place = f"[{self.ended}/{len(self.waiting)}] {item.name}"
         if item.state == MADE_NOW:
-            say(f"{place}: restored in {clock(max(1, item.seconds))}, {size_of(item.bytes)}")
+            say(f"{place}: restored in {clock(max(1, item.seconds))}, {naturalsize(item.bytes)}")
             for note in item.notes:
                 if note not in planned.notes:
                     say(f"note: {note}")

@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
+from humanize import naturalsize
 
 from cli.help import command, option
 from cli.models.options import BUNDLE, PARTS, bundle_options
@@ -78,7 +79,7 @@ def pull_entry(entry: "Entry", target: Path, offline: bool) -> "Bundle":
     from image_core.community.install import install
 
     for file in () if offline or target.exists() else entry.files.values():
-        say(f"downloading {file.download_bytes / 1e6:.1f} MB from {file.url}")
+        say(f"downloading {naturalsize(file.download_bytes)} from {file.url}")
     with click.progressbar(length=entry.download_bytes, file=sys.stderr, hidden=not has_terminal()) as bar:
         return install(entry, target, offline, lambda done, _: bar.update(done - bar.pos))
 

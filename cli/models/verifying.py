@@ -6,12 +6,12 @@ from typing import TYPE_CHECKING, Any
 
 import click
 from click.core import ParameterSource
+from humanize import naturalsize
 
 from cli.help import MODEL, OUTPUT, command, option
 from cli.model_options import device_options
 from cli.models.options import HERE
 from cli.printing import say
-from cli.units import size_of
 from cli.verbosity import print_message
 from image_core.errors import OseDiffError, OutputError
 from image_core.options import Engine, Precision
@@ -132,9 +132,9 @@ def run_check(
 
 
 def describe_cost(check: "ModelCheck") -> str:
-    memory = f"{size_of(check.peak_ram_bytes or 0)} of RAM"
+    memory = f"{naturalsize(check.peak_ram_bytes or 0)} of RAM"
     if check.peak_vram_bytes:
-        memory += f", {size_of(check.peak_vram_bytes)} on the GPU"
+        memory += f", {naturalsize(check.peak_vram_bytes)} on the GPU"
     clip = "" if check.frames == 1 else f" a clip of {check.frames} frames"
     return f"loaded in {check.load_s:.1f} s, ran{clip} in {check.run_s:.1f} s; peak memory: {memory}"
 

@@ -7,7 +7,9 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
-from cli.units import clock, size_of
+from humanize import naturalsize
+
+from cli.units import clock
 from cli.web_ui.entries import OPEN, Entry
 from cli.web_ui.folders import Folders
 from cli.web_ui.form import OWN_CONTROLS, PREFIX, control_name, form, offered_options, unset_value
@@ -37,7 +39,7 @@ def setup_facts(folders: Folders, largest_upload: int) -> dict[str, Any]:
     models = list_models()
     usable = [model for model in models if model.installed and not (model.damage or model.unavailable)]
     files = folders.model_files()
-    limit = size_of(largest_upload)
+    limit = naturalsize(largest_upload)
     return {
         **describe_presets(),
         "models": [*list_choices(models), *files],
@@ -162,7 +164,7 @@ def estimate_of(preview: Preview) -> str:
     """Return the time and file size of the whole job, as measured on a preview."""
     if preview.whole_s is None:
         return f"{preview.frames / preview.elapsed_s:.2f} fps; the length is unknown"
-    size = "" if preview.whole_bytes is None else f", file size {size_of(preview.whole_bytes)}"
+    size = "" if preview.whole_bytes is None else f", file size {naturalsize(preview.whole_bytes)}"
     return f"time {clock(preview.whole_s)}{size}"
 
 
@@ -229,7 +231,7 @@ def detail_of(entry: Entry) -> str:
     total = f" of {progress.total}" if progress.total else ""
     if progress.activity:
         return f"frame {progress.frames}{total}, {progress.activity}"
-    size = f", output about {size_of(progress.estimated_bytes)}" if progress.estimated_bytes else ""
+    size = f", output about {naturalsize(progress.estimated_bytes)}" if progress.estimated_bytes else ""
     return f"frame {progress.frames}{total}, {progress.fps:.2f} fps{size}"
 
 

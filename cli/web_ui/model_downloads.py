@@ -10,7 +10,9 @@ import time
 from collections.abc import Iterable
 from typing import Any
 
-from cli.units import clock, size_of
+from humanize import naturalsize
+
+from cli.units import clock
 from cli.web_ui.model_process import State
 
 COMMAND = [sys.executable, "-P", "-m", "cli.web_ui.model_process"]
@@ -63,7 +65,7 @@ class Download:
         waited_s = time.monotonic() - self._changed_at
         if state.stage != "downloading":
             return {"text": f"{name_stage(state)} ({clock(waited_s)})", "share": None}
-        text = f"Downloading: {size_of(state.done_bytes)} of {size_of(state.total_bytes)}"
+        text = f"Downloading: {naturalsize(state.done_bytes)} of {naturalsize(state.total_bytes)}"
         if waited_s > STALLED_S:
             text += f"; checking a file, or waiting for the server ({clock(waited_s)})"
         return {"text": text, "share": self.share}

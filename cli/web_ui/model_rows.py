@@ -3,8 +3,9 @@
 import re
 from typing import Any
 
+from humanize import naturalsize
+
 from cli.model_speeds import describe_speed
-from cli.units import size_of
 from cli.web_ui.folders import AUTOMATIC
 from cli.web_ui.wording import reworded
 from osediff_video import ModelInfo, ModelVerdict, Requirement
@@ -58,7 +59,7 @@ def model_facts(model: ModelInfo) -> dict[str, Any]:
     return names | {
         "description": relabel(reworded(model.description)),
         "scale": f"{model.scale:g}x" if model.scale else "",
-        "size": size_of(model.bytes) if model.bytes else "",
+        "size": naturalsize(model.bytes) if model.bytes else "",
         "licence": model.licence,
         "speed": "" if model.speed is None else f"{model.speed:g}",
         "job_speed": "1" if model.name in AUTOMATIC.values() else describe_speed(model.name, model.speed),
@@ -68,7 +69,7 @@ def model_facts(model: ModelInfo) -> dict[str, Any]:
         "is_upscaler": model.name != FACES,
         "needs": list_needs(model),
         "caution": UNTESTED if model.untested else "",
-        "downloaded": size_of(model.downloaded_bytes) if model.downloaded_bytes else "",
+        "downloaded": naturalsize(model.downloaded_bytes) if model.downloaded_bytes else "",
         "verdict": describe_verdict(model.verdict) if model.verdict else None,
     }
 
@@ -94,7 +95,7 @@ def list_needs(model: ModelInfo) -> list[dict[str, Any]]:
 
 
 def describe_need(requirement: Requirement, has_torch: bool) -> dict[str, Any]:
-    needed = f"{size_of(requirement.needed_bytes)} {RESOURCES[requirement.resource]}"
+    needed = f"{naturalsize(requirement.needed_bytes)} {RESOURCES[requirement.resource]}"
     found_bytes = requirement.found_bytes
     is_gpu = requirement.resource == "vram"
     if is_gpu and not has_torch:
@@ -102,9 +103,9 @@ def describe_need(requirement: Requirement, has_torch: bool) -> dict[str, Any]:
     if found_bytes is None:
         return {"needed": needed, "found": "looking for a GPU", "is_met": None}
     if not is_gpu:
-        found = f"{size_of(found_bytes)} free"
+        found = f"{naturalsize(found_bytes)} free"
     elif found_bytes:
-        found = size_of(found_bytes)
+        found = naturalsize(found_bytes)
     else:
         found = "no GPU (minutes a frame)"
     return {"needed": needed, "found": found, "is_met": found_bytes >= requirement.needed_bytes}

@@ -5,8 +5,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+from humanize import naturalsize
+
 import osediff_video
-from cli.units import clock, size_of
+from cli.units import clock
 from cli.web_ui.request import NO_PRESET, Request
 from osediff_video import (
     MADE_EARLIER,
@@ -161,7 +163,7 @@ def describe_outcome(ended: osediff_video.Outcome, told: list[str]) -> Outcome:
 
 def size_on_disk(path: Path) -> str:
     """Return the size of a file, or of the frames in a folder, in words."""
-    return size_of(sum(one.stat().st_size for one in (path.iterdir() if path.is_dir() else [path])))
+    return naturalsize(sum(one.stat().st_size for one in (path.iterdir() if path.is_dir() else [path])))
 
 
 def shortened(sentence: str) -> str:

@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from typing import cast
 
+from humanize import naturalsize
 from torch import nn
 
 from image_core.device.free_memory import free_ram
@@ -53,7 +54,7 @@ def use_kernel_for_narrow_layers(network: nn.Module, report: Callable[[str], Non
 
 def has_room_for(network: nn.Module, report: Callable[[str], None]) -> bool:
     if (needed := count_kernel_bytes(network)) > free_ram() / 3:
-        report(f"the kernel needs {needed / 1e9:.1f} GB, more than a third of the free memory, so torch is used")
+        report(f"the kernel needs {naturalsize(needed)}, more than a third of the free memory, so torch is used")
         return False
     return True
 

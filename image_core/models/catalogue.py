@@ -7,6 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import platformdirs
+from humanize import naturalsize
 
 from image_core.bundle import (
     EMBEDDED,
@@ -114,7 +115,7 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
             require_torch_for_model(name)
         raise ModelNotFoundError(
             f"{name}: is not on this machine; osediff-video models pull {entry.name} downloads it "
-            f"({entry.download_bytes / 1e6:.1f} MB, {entry.terms})"
+            f"({naturalsize(entry.download_bytes)}, {entry.terms})"
         )
     from image_core.models.published import KNOWN
 

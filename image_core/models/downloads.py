@@ -10,6 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import platformdirs
+from humanize import naturalsize
 
 from image_core.bundle import Bundle, read_bundle, verify_bundle
 from image_core.bundle.description import BASE_CONV_IN
@@ -19,7 +20,7 @@ from image_core.models.catalogue import installed
 from image_core.models.hub import Fetcher
 from image_core.models.licences import TAGGER_LICENCE
 from image_core.models.published import BASE_GB, KNOWN, TAGGER, Known, refuse_options
-from image_core.models.sources import Download, amount
+from image_core.models.sources import Download
 
 REMOVE = "delete that folder, or choose another --output"
 
@@ -144,7 +145,7 @@ def pull_tagger(name: str, bundle: Bundle, fetcher: Fetcher) -> Bundle:
     known = KNOWN[name]
     missing = count_missing(known.gigabytes[True] - known.gigabytes[False], TAGGER, fetcher)
     check_room({fetcher.root: missing, bundle.path: (known.installed_gb[True] - known.installed_gb[False]) * 1e9})
-    fetcher.report(f"{name}: adding the tagger; {amount(missing)} are still to be downloaded into {fetcher.root}")
+    fetcher.report(f"{name}: adding the tagger; {naturalsize(missing)} are still to be downloaded into {fetcher.root}")
     fetcher.report(f"licence: {known.licence}{TAGGER_LICENCE}")
     with keep_downloads(fetcher):
         bundle = add_tagger(bundle, **fetch_tagger(fetcher))
@@ -229,8 +230,8 @@ def announce_model(name: str, out: Path, fetcher: Fetcher, tagger: bool, base: P
     check_room({fetcher.root: missing, out: added_gb * 1e9})
     free = shutil.disk_usage(existing_folder(out)).free
     fetcher.report(
-        f"{name}: {amount(missing)} are still to be downloaded into {fetcher.root}, and the model takes "
-        f"{known.installed_gb[tagger]:g} GB in {out.absolute().parent}, where {amount(free)} are free"
+        f"{name}: {naturalsize(missing)} are still to be downloaded into {fetcher.root}, and the model takes "
+        f"{known.installed_gb[tagger]:g} GB in {out.absolute().parent}, where {naturalsize(free)} are free"
     )
     fetcher.report(f"{known.title} by {known.author}, {known.page}")
     fetcher.report(f"licence: {known.licence}{TAGGER_LICENCE if tagger else ''}")
@@ -262,8 +263,8 @@ def check_room(needed: dict[Path, float]) -> None:
         free = shutil.disk_usage(folder).free
         if total > free:
             raise OutputError(
-                f"{folder}: {amount(int(total))} are needed there for the missing files and the model, but "
-                f"only {amount(free)} are free; make room, or choose another --output"
+                f"{folder}: {naturalsize(total)} are needed there for the missing files and the model, but "
+                f"only {naturalsize(free)} are free; make room, or choose another --output"
             )
 
 

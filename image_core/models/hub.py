@@ -14,6 +14,7 @@ from filelock import Timeout
 from huggingface_hub import get_hf_file_metadata, hf_hub_url, is_offline_mode, try_to_load_from_cache
 from huggingface_hub.errors import HTTPError
 from huggingface_hub.utils import build_hf_headers, tqdm
+from humanize import naturalsize
 
 from image_core.errors import CheckpointError, DownloadError
 from image_core.models.sources import (
@@ -22,7 +23,6 @@ from image_core.models.sources import (
     SourceError,
     Sources,
     advise_by_hand,
-    amount,
     content_digest,
     failure,
     http_client,
@@ -232,7 +232,7 @@ def download_settings(transfer: Transfer, file: Path) -> None:
 
 
 def progress_message(path: str, part: Path, size: int | None, source: str) -> str:
-    total = "" if size is None else f" {amount(size)}"
+    total = "" if size is None else f" {naturalsize(size)}"
     if size is not None and part.exists():
-        return f"{path}: resuming at {amount(part.stat().st_size)} of{total} from {source}"
+        return f"{path}: resuming at {naturalsize(part.stat().st_size)} of{total} from {source}"
     return f"{path}: downloading{total} from {source}"

@@ -205,9 +205,3 @@ def in_short(error: Exception) -> str:
     if is_passing(error):
         return LOST if names_of(error) & BROKEN_OFF else "no answer in time"
     return str(error).splitlines()[0] if str(error) else type(error).__name__
-
-
-def amount(size: int) -> str:
-    if size < 1e6:
-        return f"{size / 1e3:.1f} kB"
-    return f"{size / 1e9:.2f} GB" if size >= 1e9 else f"{size / 1e6:.1f} MB"

@@ -10,9 +10,10 @@ from typing import Any
 
 from huggingface_hub import constants
 from huggingface_hub.errors import HfHubHTTPError
+from humanize import naturalsize
 
 from image_core.errors import DownloadError
-from image_core.models.sources import LOST, SourceError, amount, http_client, open_no_link
+from image_core.models.sources import LOST, SourceError, http_client, open_no_link
 
 MIN_TIMEOUT_S = 30
 MAX_BYTES = 8 << 30  # for a file of unknown size
@@ -58,7 +59,7 @@ def receive_file(transfer: Transfer, part: Path, progress: Callable[[int], None]
     needed = (transfer.size or 0) - done
     free = shutil.disk_usage(part.parent).free
     if needed > free:
-        raise DownloadError(f"{part}: needs {amount(needed)}, but only {amount(free)} of disk space is free")
+        raise DownloadError(f"{part}: needs {naturalsize(needed)}, but only {naturalsize(free)} of disk space is free")
     headers = {**transfer.headers, "Accept-Encoding": "identity"}  # ranges count the bytes of the file
     if done:
         headers["Range"] = f"bytes={done}-"
@@ -94,4 +95,6 @@ def _write_body(reply: Any, transfer: Transfer, part: Path, progress: Callable[[
             progress(done)
     if done > transfer.max_bytes:
         part.unlink()
-        raise SourceError(f"sent more than the expected {amount(transfer.size or MAX_BYTES)}; the file was removed")
+        raise SourceError(
+            f"sent more than the expected {naturalsize(transfer.size or MAX_BYTES)}; the file was removed"
+        )

@@ -6,6 +6,8 @@ from contextlib import nullcontext
 from importlib import import_module
 from typing import TYPE_CHECKING
 
+from humanize import naturalsize
+
 from image_core.bundle import Bundle
 from image_core.device.free_memory import free_bytes
 from image_core.device.memory import attempt, empty_cache
@@ -55,7 +57,7 @@ def load_bundle(
         empty_cache(device_type)
         lighter = "--model lite" if device_type == "cpu" else "--precision fp16, --device cpu or --model lite"
         raise OutOfMemoryError(
-            f"not enough memory on {device} for the model {name} ({free_bytes(spec.device) / 1e9:.1f} GB free); "
+            f"not enough memory on {device} for the model {name} ({naturalsize(free_bytes(spec.device))} free); "
             f"close other programs, or use {lighter}"
         )
     upscaler.name, upscaler.controls = name, bundle.config.controls

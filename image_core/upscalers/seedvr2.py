@@ -7,6 +7,7 @@ from typing import cast
 
 import numpy as np
 import torch
+from humanize import naturalsize
 from torch import Tensor, nn
 
 from image_core.bundle import verify_bundle
@@ -170,8 +171,8 @@ def check_ram(model: SeedVR2, name: str) -> None:
     needed = LEAST_RAM_PARTS * max(part.bytes for part in model.parts)
     if needed > (free := free_ram()):
         raise OutOfMemoryError(
-            f"not enough memory for the model {name}: it needs at least {needed / 1e9:.1f} GB of RAM, and "
-            f"{free / 1e9:.1f} GB are free; close other programs, or use --model best"
+            f"not enough memory for the model {name}: it needs at least {naturalsize(needed)} of RAM, and "
+            f"{naturalsize(free)} are free; close other programs, or use --model best"
         )
 
 

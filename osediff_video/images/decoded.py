@@ -2,6 +2,8 @@
 
 from dataclasses import dataclass, field
 
+from humanize import naturalsize
+
 from image_core.device.free_memory import free_ram
 from osediff_video.images.metadata import Metadata
 from osediff_video.images.sampling import Sampling
@@ -32,6 +34,6 @@ def check_memory(width: int, height: int) -> None:
     needed, free = width * height * BYTES_PER_PIXEL, free_ram()
     if needed > free:
         raise ValueError(
-            f"{width} x {height} px take {needed / 1e9:.1f} GB of memory, {free / 1e9:.1f} GB are free; close other "
+            f"{width} x {height} px take {naturalsize(needed)} of memory, {naturalsize(free)} are free; close other "
             "programs, or cut it into parts"
         )

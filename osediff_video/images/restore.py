@@ -4,6 +4,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from humanize import naturalsize
+
 from image_core.device.free_memory import free_ram
 from image_core.errors import NotFiniteError, OutputError
 from image_core.images import ImageArray, factor_between, scaled_size, with_depth
@@ -39,8 +41,8 @@ def check_size_fits(target: Path, size: Size) -> None:
     needed, free = size[0] * size[1] * RESULT_BYTES, free_ram()
     if needed > free:
         raise OutputError(
-            f"{target}: a result of {size[1]} x {size[0]} px takes {needed / 1e9:.0f} GB of memory, "
-            f"{free / 1e9:.1f} GB are free; choose a smaller --scale, or cut the image into parts"
+            f"{target}: a result of {size[1]} x {size[0]} px takes {naturalsize(needed)} of memory, "
+            f"{naturalsize(free)} are free; choose a smaller --scale, or cut the image into parts"
         )
 
 

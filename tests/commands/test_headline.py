@@ -34,7 +34,7 @@ def test_the_first_line_says_what_will_come_out_and_the_last_what_did(tmp_path):
     source = write_video(tmp_path / "in.mp4", [0, 512], size=(16, 24))
     lines = run("upscale", source, "--model", "lite", "--device", "cpu", "--engine", "torch").splitlines()
     assert lines[0] == "24x16 -> 96x64, H.264, lite"
-    assert re.fullmatch(r".*in_x4.mp4: 96x64, \d+ kB, 2 frames in [\d.]+ s \([\d.]+ fps\)", lines[-1])
+    assert re.fullmatch(r".*in_x4.mp4: 96x64, [\d.]+ kB, 2 frames in [\d.]+ s \([\d.]+ fps\)", lines[-1])
 
 
 def test_every_number_of_the_progress_line_is_labelled(tmp_path):

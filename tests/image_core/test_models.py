@@ -242,7 +242,7 @@ def test_what_a_model_says_of_itself_does_not_steer_the_terminal(remaining):
 def test_room_is_summed_up_before_anything_is_loaded(published, tmp_path, monkeypatch):
     monkeypatch.setitem(KNOWN, "sd21", replace(KNOWN["sd21"], gigabytes=(1e6, 1e6), installed_gb=(1e6, 1e6)))
     messages = command("models", "pull", "sd21", "-o", tmp_path / "sd21", code=1)
-    assert "2000000.00 GB are needed there" in messages and published.seen == []
+    assert "2.0 PB are needed there" in messages and published.seen == []
 
 
 def test_a_full_disk_is_one_line_and_leaves_nothing(tiny_base, tiny_weights, tmp_path, monkeypatch):

@@ -295,7 +295,7 @@ def test_a_shortage_tries_smaller_tiles_then_names_the_way_out(bundle):
 
 def test_too_little_ram_for_the_weights_is_one_line(bundle, monkeypatch):
     monkeypatch.setattr("image_core.upscalers.seedvr2.free_ram", lambda: 10**6)
-    with pytest.raises(OutOfMemoryError, match="GB of RAM"):
+    with pytest.raises(OutOfMemoryError, match="MB of RAM"):
         load(bundle)
 
 

@@ -61,19 +61,19 @@ def test_osediff_is_offered_downloaded_across_a_restart_and_checked(chromium, pu
 
             published.stall_after[WEIGHTS] = 40_000
             button(page, "Download OSEDiff").click()
-            shown_in(row, "Downloading: 40 kB of ")
+            shown_in(row, "Downloading: 40.0 kB of ")
             button(page, "Cancel OSEDiff").click()
             shown_in(row, "are downloaded and kept")
 
             published.cut_after[WEIGHTS] = 20_000
             button(page, "Resume OSEDiff").click()
-            shown_in(row, "the connection was lost; try again later to resume. 60 kB of ")
+            shown_in(row, "the connection was lost; try again later to resume. 60.0 kB of ")
 
             published.stall_after[WEIGHTS] = 20_000
             button(page, "Resume OSEDiff").click()
-            shown_in(row, "Downloading: 80 kB of ")
+            shown_in(row, "Downloading: 80.0 kB of ")
         with looking(chromium, address) as page:  # the first tab is closed
-            shown_in(page.locator("#model-about"), "OSEDiff – Downloading: 80 kB of ")
+            shown_in(page.locator("#model-about"), "OSEDiff – Downloading: 80.0 kB of ")
         children = psutil.Process(server.pid).children()
         [download] = [child for child in children if "sd21" in child.cmdline()]
         interrupted_at = time.monotonic()
@@ -84,7 +84,7 @@ def test_osediff_is_offered_downloaded_across_a_restart_and_checked(chromium, pu
     with serving(films, tmp_path) as (address, _), looking(chromium, address) as page:
         control(page, "Model").select_option("sd21")
         row = find_row(page)
-        shown_in(row, "80 kB of ")
+        shown_in(row, "80.0 kB of ")
         button(page, "Resume OSEDiff").click()
         shown_in(row, "Failed its check: the result", LONG_MS)  # its weights are random
         verdict = row.locator(".status").bounding_box()

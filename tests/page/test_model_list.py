@@ -112,7 +112,7 @@ def test_a_disk_without_room_gives_one_line_and_keeps_what_was_downloaded(tmp_pa
     part = tmp_path / "osediff" / "downloads" / KNOWN["sd21"].download.folder / "osediff.pkl.0.part"
     part.parent.mkdir(parents=True)
     part.write_bytes(b"begun")
-    with pytest.raises(DownloadError, match=r"^.*5\.20 GB are needed.*make room$"):
+    with pytest.raises(DownloadError, match=r"^.*5\.2 GB are needed.*make room$"):
         Models().pull("sd21")
     assert part.read_bytes() == b"begun"
 

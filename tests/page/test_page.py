@@ -15,7 +15,7 @@ from click.testing import CliRunner
 
 from cli.main import cli
 from cli.model_options import image_options
-from cli.units import clock, size_of
+from cli.units import clock
 from cli.video_options import encoding, video_options
 from cli.web_ui.actions import Actions, Controls, controls_from
 from cli.web_ui.browsing import open_path
@@ -263,7 +263,7 @@ def test_sentences_and_numbers():
     shown = Preview(None, None, 50, 25.0, 3725.0, 4_200_000_000)
     assert estimate_of(shown) == "time 1:02:05, file size 4.2 GB"
     assert estimate_of(Preview(None, None, 50, 25.0, None, None)) == "2.00 fps; the length is unknown"
-    assert (clock(0.4), clock(59.6), size_of(12), size_of(2_500_000)) == ("0:00", "1:00", "1 kB", "2.5 MB")
+    assert (clock(0.4), clock(59.6)) == ("0:00", "1:00")
 
 
 def test_models_of_others_are_offered_and_lie_in_the_folders_of_the_page(folders, tmp_path):

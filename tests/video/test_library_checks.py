@@ -174,7 +174,7 @@ def test_the_time_code_of_the_images_reaches_the_file(video, tmp_path):
 
 def test_a_disk_that_is_too_small_is_refused_before_work(video, monkeypatch):
     monkeypatch.setattr(shutil, "disk_usage", lambda _: shutil._ntuple_diskusage(9, 9, 9))
-    with pytest.raises(OutputError, match="MB are needed there"):
+    with pytest.raises(OutputError, match="Bytes are needed there"):
         plan_of(video)
 
 

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import av
 import psutil
+from humanize import naturalsize
 
 from image_core.device.free_memory import free_ram
 from image_core.device.processor import default_threads
@@ -76,8 +77,8 @@ def check_memory(plan: EncoderPlan, encoding: Encoding, frames: int | None) -> N
         return
     if needed > free + psutil.swap_memory().free:
         raise OutOfMemoryError(
-            f"not enough memory: {plan.codec} needs {needed / 1e9:.1f} GB at {plan.width} x {plan.height}, "
-            f"{free / 1e9:.1f} GB are free; close other programs, or choose a smaller --size or a faster --preset"
+            f"not enough memory: {plan.codec} needs {naturalsize(needed)} at {plan.width} x {plan.height}, "
+            f"{naturalsize(free)} are free; close other programs, or choose a smaller --size or a faster --preset"
         )
 
 

@@ -6,6 +6,8 @@ import sys
 from contextlib import suppress
 from pathlib import Path
 
+from humanize import naturalsize
+
 from image_core.errors import OutputError
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.media.writing.encoder_check import TWO_PASSES
@@ -63,7 +65,7 @@ def available_bytes(target: Path) -> int:
 
 def shortage(needed: float, available: int) -> str:
     """Return the words for a disk that is too small."""
-    return f"{format_size(needed)} are needed there for the work and the result, {format_size(available)} are available"
+    return f"{naturalsize(needed)} are needed there for the work and the result, {naturalsize(available)} are available"
 
 
 def describe_shortage(target: Path, needed: float, available: int) -> str | None:
@@ -71,10 +73,6 @@ def describe_shortage(target: Path, needed: float, available: int) -> str | None
     if needed <= available:
         return None
     return f"the disk of {target} is probably too small: about {shortage(needed, available)}"
-
-
-def format_size(count: float) -> str:
-    return f"{count / 1e9:.1f} GB" if count >= 1e9 else f"{count / 1e6:.1f} MB"
 
 
 def check_room(encoder: EncoderPlan, frames: int, target: Path) -> list[str]:

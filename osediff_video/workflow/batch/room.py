@@ -6,9 +6,10 @@ from contextlib import suppress
 from pathlib import Path
 
 import psutil
+from humanize import naturalsize
 
 from image_core.errors import OutputError
-from osediff_video.media.writing.room import LEAST_BYTES_PER_PIXEL, format_size
+from osediff_video.media.writing.room import LEAST_BYTES_PER_PIXEL
 from osediff_video.plan import VideoPlan
 from osediff_video.target import find_existing
 from osediff_video.workflow.batch.estimate import estimate_video_bytes
@@ -55,7 +56,7 @@ def check_file_size(plan: VideoPlan) -> list[str]:
     expected = estimate_video_bytes(plan)
     frames = plan.output_frames(plan.info.frame_count_estimate) or 0
     least = expected if plan.encoder.bitrate else frames * plan.width * plan.height * LEAST_BYTES_PER_PIXEL
-    problem = f"{plan.target}: about {format_size(expected)} are expected, and {cause.format(format_size(limit))}"
+    problem = f"{plan.target}: about {naturalsize(expected)} are expected, and {cause.format(naturalsize(limit))}"
     if least > limit:
         raise OutputError(problem)
     return [problem] if expected * (1 if plan.encoder.bitrate else SIZE_MARGIN) > limit else []
