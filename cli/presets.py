@@ -10,7 +10,7 @@ from click.core import ParameterSource
 from cli.help import PRESET, Group, command, option
 from cli.printing import say, write
 from image_core.errors import OutputError
-from image_core.option_spec import specs_of
+from image_core.option_spec import OUTPUT, specs_of
 from osediff_video.suffixes import PIPE
 
 
@@ -73,11 +73,11 @@ def list_presets() -> None:
 
 @command()
 @click.argument("name", metavar="NAME|FILE")
-@click.option(
-    "-o", "--output", type=click.Path(path_type=Path), default=PIPE, metavar="FILE",
+@option(
+    OUTPUT, "-o", "--output", type=click.Path(path_type=Path), default=PIPE, metavar="FILE",
     help="Write the preset to this file, in UTF-8, instead of printing it.",
 )  # fmt: skip
-@click.option("--overwrite", is_flag=True, help="Replace an existing file.")
+@option(OUTPUT, "--overwrite", is_flag=True, help="Replace an existing file.")
 def show(name: str, output: Path, overwrite: bool) -> None:
     """Check a preset and print it with its explanations, as a template for your own."""
     from osediff_video.resolve.presets import preset_text, read_preset
