@@ -43,9 +43,9 @@ def tiny_folder(tmp_path_factory):
     return write_tiny(tmp_path_factory.mktemp("decoders") / "tiny")
 
 
-def loaded(bundle, folder, dtype=torch.float32, **options):
+def loaded(bundle, folder, dtype=torch.float32, engine="torch", **options):
     options = UpscaleOptions(tiny_decoder=folder and str(folder), color_fix="none", **options)
-    return load_bundle(bundle, options, device=CPU, dtype=dtype)
+    return load_bundle(bundle, options, device=CPU, dtype=dtype, engine=engine)
 
 
 @torch.inference_mode()
@@ -152,11 +152,14 @@ def test_models_with_a_small_decoder_refuse_it(tiny_folder):
         loaded(find_model("lite"), tiny_folder)
 
 
-def test_the_command_uses_it(tiny_bundle, tiny_folder, tmp_path):
+@pytest.mark.parametrize("engine", ["torch", "kernel"])
+def test_the_command_uses_it(engine, tiny_bundle, tiny_folder, tmp_path):
+    """Both sides use one backend: the kernel sums in another order than torch, which can change the rounding."""
     from PIL import Image
 
     image = sample_images(1, 16, 24)[0]
     Image.fromarray(image).save(tmp_path / "in.png")
     words = ["--model", tiny_bundle.path, "--precision", "fp32", "--color-fix", "none", "--tiny-decoder", tiny_folder]
-    run("image", tmp_path / "in.png", "-o", tmp_path / "out.png", *words)
-    assert np.array_equal(np.asarray(Image.open(tmp_path / "out.png")), loaded(tiny_bundle, tiny_folder)([image])[0])
+    run("image", tmp_path / "in.png", "-o", tmp_path / "out.png", "--device", "cpu", "--engine", engine, *words)
+    expected = loaded(tiny_bundle, tiny_folder, engine=engine)([image])[0]
+    assert np.array_equal(np.asarray(Image.open(tmp_path / "out.png")), expected)

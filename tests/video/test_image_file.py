@@ -97,7 +97,10 @@ def test_what_a_format_cannot_hold_is_said():
     result, lost = deep.fitted(".jpg")
     assert result.image.dtype == np.uint8 and result.alpha is None and len(lost) == 2
     assert np.array_equal(replace(deep, alpha=None).fitted(".jpg")[0].image, sample_image(0))
-    assert deep.fitted(".png") == (deep, [])
+    kept, lost = deep.fitted(".png")
+    assert np.array_equal(kept.image, deep.image) and np.array_equal(kept.alpha, deep.alpha)
+    assert replace(kept, image=None, alpha=None) == replace(deep, image=None, alpha=None)
+    assert lost == []
 
 
 def test_transparency_grows_with_the_image():
