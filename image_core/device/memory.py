@@ -19,6 +19,7 @@ MAX_BATCH = 8  # on a CPU one image for each worker: eight in one batch took 1.8
 SHARE_OF_FREE = 0.6
 SAYS_NO_MEMORY = (
     "out of memory", "can't allocate memory", "alloc_failed", "bad_alloc", "not enough memory", "invalid buffer size",
+    "tensor dims larger than int_max",  # a limit of MPS, which a smaller workload also avoids
 )  # fmt: skip
 """How torch's backends say it in a plain RuntimeError: the CPU's, MPS, cuDNN and cuBLAS."""
 

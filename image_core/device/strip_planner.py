@@ -12,12 +12,16 @@ from image_core.device.memory import SHARE_OF_FREE, SMALLEST_TILE_PX, Planner, S
 from image_core.device.strip_store import Store
 from image_core.device.strips import Strips
 from image_core.images import LATENT_PX
+from image_core.options import UpscaleOptions
 
 HELD_VALUES, UNET_VALUES = 340, 130
 """For each output pixel: of the feature map that strips hold, 256 channels and margins; of the UNet at its peak."""
 
 MOST_PX = 4096 * 2304
 """Attention grows with the square of the area: beyond 4K it would be most of the work."""
+
+MPS_MOST_PX = 8_300_000
+"""MPS refuses tensors of 2**31 values, and the VAE's widest feature map has 256 for each pixel. One 4K frame fits."""
 
 STRIP_SHARE = 0.25
 """Of a tile's memory, for the strip that is computed. The rest may hold the feature map."""
@@ -60,6 +64,10 @@ class StripPlanner(Planner):
     @property
     def can_offload(self) -> bool:
         return self.device_type == "cuda"
+
+    def room_px(self, options: UpscaleOptions) -> int:
+        pixels = super().room_px(options)
+        return min(pixels, MPS_MOST_PX) if self.device_type == "mps" else pixels
 
     def completed(self, workload: Workload, size: Size) -> Workload:
         if workload.in_strips is not None or workload.tile_px is None or max(size) <= workload.tile_px:

@@ -11,6 +11,7 @@ import torch
 
 from image_core.device.free_memory import free_ram, group_limits
 from image_core.device.memory import Planner, Workload, is_out_of_memory, trim_heap
+from image_core.device.strip_planner import StripPlanner
 from image_core.options import UpscaleOptions
 from tests.image_core.test_upscale import Greedy
 from tests.support.tiny_lite import sample_images, upscaler
@@ -35,6 +36,27 @@ def test_every_size_has_a_plan_of_its_own_in_any_order(million, monkeypatch):
     monkeypatch.setattr("image_core.device.memory.free_bytes", lambda _: 10**7)  # the model has taken the rest by now
     second.insert(0, other.plan(SMALL, OPTIONS))
     assert first == second == [Workload(1, None), Workload(1, 1000)]
+
+
+@pytest.mark.parametrize(
+    ("size", "expected"),
+    [
+        ((1080, 1920), Workload(4, None)),
+        ((1920, 2560), Workload(1, None)),
+        ((2160, 3840), Workload(1, None)),
+        ((2304, 4096), Workload(1, 2880, in_strips=True)),
+    ],
+)
+def test_stable_diffusion_on_mps_stays_below_the_largest_tensor(size, expected, monkeypatch):
+    monkeypatch.setattr("image_core.device.memory.free_bytes", lambda _: 200 * 10**9)
+    on_mps = StripPlanner("mps", 3500, value_bytes=2).plan(size, OPTIONS)
+    assert on_mps == expected
+    assert 256 * on_mps.pixels(*size) < 2**31
+    assert 256 * StripPlanner("cuda", 3500, value_bytes=2).plan(size, OPTIONS).pixels(*size) > 2**31
+
+
+def test_a_tensor_that_is_too_large_for_mps_counts_as_a_shortage():
+    assert is_out_of_memory(RuntimeError("MPSGraph does not support tensor dims larger than INT_MAX"))
 
 
 def test_a_card_beside_the_device_bounds_the_plan(million):
