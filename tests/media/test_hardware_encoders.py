@@ -44,9 +44,16 @@ def test_a_short_name_is_h264_or_hevc_by_bit_depth(api, pix_fmt):
         ("libx264", {"crf": "20", "preset": "slow"}),
     ],
 )
-def test_crf_and_preset_are_translated(codec, expected):
+def test_crf_and_preset_are_translated(codec, expected, monkeypatch):
+    monkeypatch.setattr("platform.machine", lambda: "arm64")
     assert native_options(codec, {"crf": "20", "preset": "slow"}) == expected
     assert native_options(codec, {"preset": "p5", "cq": "30", "g": "9"}) == {"preset": "p5", "cq": "30", "g": "9"}
+
+
+@pytest.mark.parametrize(("crf", "bitrate"), [("18", "12441600"), ("24", "6220800")])
+def test_videotoolbox_on_an_intel_mac_gets_a_bitrate(crf, bitrate, monkeypatch):
+    monkeypatch.setattr("platform.machine", lambda: "x86_64")
+    assert native_options("h264_videotoolbox", {"crf": crf}, 1920 * 1080 * 30) == {"b": bitrate, "g": "250"}
 
 
 def refuse(*_):

@@ -1,5 +1,7 @@
 """Translate a CRF and x264's preset names into the options of hardware encoders."""
 
+import platform
+
 PRESETS = ("ultrafast", "superfast", "veryfast", "faster", "fast", "medium", "slow", "slower", "veryslow", "placebo")
 QP2LAMBDA = 118
 """FFmpeg's unit of `global_quality` under the flag `qscale`."""
@@ -9,6 +11,8 @@ KEYFRAME_INTERVAL = "250"
 """As x264's; VideoToolbox would get FFmpeg's general default of 12."""
 NVENC_CEILINGS = (20_000_000, 240_000_000)
 """Between these the ceiling is a bit for each pixel: 62 Mbit/s at 1080p30, which level 4.1 allows."""
+BITS_PER_PIXEL_AT_CRF_18 = 0.2
+"""For an encoder without a constant-quality mode: 12 Mbit/s at 1080p30. As in x264, six steps of CRF halve it."""
 
 
 def native_options(codec: str, options: dict[str, str], pixel_rate: int = 0) -> dict[str, str]:
@@ -20,7 +24,7 @@ def native_options(codec: str, options: dict[str, str], pixel_rate: int = 0) -> 
     native = {"g": KEYFRAME_INTERVAL} if api == "videotoolbox" else {}
     if api == "nvenc" and pixel_rate and options.keys() & {"crf", "cq"}:  # else the driver chooses a low ceiling
         native["maxrate"] = str(min(max(pixel_rate, NVENC_CEILINGS[0]), NVENC_CEILINGS[1]))
-    if "crf" in options and (quality := quality_options(standard, api, float(options["crf"]))):
+    if "crf" in options and (quality := quality_options(standard, api, float(options["crf"]), pixel_rate)):
         native |= quality
         del others["crf"]
     if options.get("preset") in PRESETS and (speed := speed_options(api, options["preset"])):
@@ -29,8 +33,11 @@ def native_options(codec: str, options: dict[str, str], pixel_rate: int = 0) -> 
     return native | others
 
 
-def quality_options(standard: str, api: str, crf: float) -> dict[str, str]:
-    """Return the constant-quality mode of an API."""
+def quality_options(standard: str, api: str, crf: float, pixel_rate: int) -> dict[str, str]:
+    """Return the constant-quality mode of an API, or a bitrate where it has none."""
+    if api == "videotoolbox" and platform.machine() == "x86_64":  # FFmpeg allows qscale only on Apple silicon
+        bits_per_pixel = BITS_PER_PIXEL_AT_CRF_18 * 2 ** ((18 - crf) / 6)
+        return {"b": str(round(bits_per_pixel * pixel_rate))}
     level = str(max(1, round(crf)))  # 0 means unset
     if standard == "av1" and api in AV1_SCALES:
         level = str(max(1, round(crf * AV1_SCALES[api] / 51)))
