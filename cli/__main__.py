@@ -37,7 +37,8 @@ def run(name: str | None = None) -> None:
             print(end="", flush=True)
         except BrokenPipeError:  # reported already; Python would try again at its exit, and print the exception
             discard(1)
-        gc.freeze()  # or Python looks through all that torch has made once more before it ends, for most of a second
+        if "triton" not in sys.modules:  # it would report each of its frozen objects as a leak
+            gc.freeze()  # skips the last garbage collection, which takes most of a second with torch
 
 
 if __name__ == "__main__":

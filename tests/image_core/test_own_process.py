@@ -1,6 +1,7 @@
 """Settings of the whole process: its memory, its garbage, the turns of its threads."""
 
 import gc
+import importlib.util
 import platform
 import subprocess
 import sys
@@ -56,3 +57,11 @@ take_long_turns()
 assert ThreadPoolExecutor().submit(os.sched_getscheduler, 0).result() == os.SCHED_{after}
 """
     subprocess.run([sys.executable, "-c", code], check=True)
+
+
+def test_a_command_that_loaded_triton_ends_without_leak_warnings():
+    if importlib.util.find_spec("triton") is None:
+        pytest.skip("Triton is not installed")
+    code = "import triton; from cli.__main__ import run; run()"
+    done = subprocess.run([sys.executable, "-c", code, "--help"], capture_output=True, text=True, check=True)
+    assert done.stderr == ""
