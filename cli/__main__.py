@@ -22,6 +22,10 @@ def run(name: str | None = None) -> None:
         from cli.jobs.wildcards import windows_arguments
         from cli.main import cli
 
+        if {"-h", "--help"}.isdisjoint(sys.argv):  # help is quicker without importing Pillow
+            from image_core.device.own_process import configure_libraries
+
+            configure_libraries()
         cli(list(windows_arguments(sys.argv[1:])) if os.name == "nt" else None, prog_name=name)
     except KeyboardInterrupt:  # during the imports, before click handles it in the same way
         sys.exit("\nAborted!")

@@ -1,10 +1,6 @@
 """Make one image better: the OSEDiff generator and everything around one image."""
 
-import os
 from typing import TYPE_CHECKING, Any
-
-os.environ.setdefault("THP_MEM_ALLOC_ENABLE", "1")  # torch, imported later, asks Linux for large pages: a tenth faster
-os.environ.setdefault("ORT_DISABLE_TELEMETRY", "1")  # or onnxruntime, imported later, reports to Microsoft
 
 if TYPE_CHECKING:
     from image_core.pipeline import OSEDiffPipeline as OSEDiffPipeline

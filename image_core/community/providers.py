@@ -1,6 +1,7 @@
 """Choose the execution providers of onnxruntime."""
 
 import hashlib
+import os
 from types import ModuleType
 
 import platformdirs
@@ -15,6 +16,7 @@ GPUS = (TENSORRT, "CUDAExecutionProvider", "DmlExecutionProvider", CORE_ML)
 
 def import_runtime(where: str) -> ModuleType:
     """Return onnxruntime, of whichever package provides it. Raises ModelNotFoundError."""
+    os.environ.setdefault("ORT_DISABLE_TELEMETRY", "1")  # it reads this on import, and otherwise reports to Microsoft
     try:
         import onnxruntime
     except ImportError as error:

@@ -25,6 +25,14 @@ def setting_up() -> Iterator[None]:
         yield
 
 
+def configure_libraries() -> None:
+    """Apply our global settings of other libraries. Call it when a process starts, before torch is imported."""
+    from PIL import Image
+
+    os.environ.setdefault("THP_MEM_ALLOC_ENABLE", "1")  # torch asks Linux for huge pages, which is a tenth faster
+    Image.MAX_IMAGE_PIXELS = None  # we compare an image's size with the free memory instead
+
+
 def keep_memory() -> None:
     """Let the C library keep what a frame gives back for the next one, where it is glibc.
 

@@ -39,7 +39,6 @@ DNG_VERSION = 50706
 
 GREY_MODES = ("1", "L", "LA", "La", "I;16", "I;16B", "I;16L", "I", "F")
 ANIMATIONS = ("GIF", "PNG", "WEBP", "AVIF")
-Image.MAX_IMAGE_PIXELS = None  # memory is the limit here, see `check_memory`
 TGA_DESCRIPTOR, TGA_ALPHA_BITS = 17, 15
 """The byte of a TGA's header that says how many bits of a pixel are alpha, and where in it. Many programs write 0."""
 
@@ -77,12 +76,15 @@ def is_heic(head: bytes) -> bool:
 
 
 def open_image(data: bytes) -> Image.Image:
-    """Open a file that fits into memory. Raises ValueError."""
+    """Open a file that fits into memory. Raises ValueError, or DecompressionBombError above Pillow's limit."""
     try:
         opened = Image.open(io.BytesIO(data))
     except Image.UnidentifiedImageError as error:
         raise ValueError("not an image of a kind or layout that is known here") from error
     check_memory(*opened.size)
+    limit = Image.MAX_IMAGE_PIXELS
+    if opened.format == "AVIF" and limit is not None and opened.width * opened.height > limit // 2:
+        raise Image.DecompressionBombError  # Pillow gives its AVIF decoder half the limit, which then reports damage
     return opened
 
 

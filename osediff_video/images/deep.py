@@ -11,9 +11,6 @@ from PIL import Image
 from image_core.images import to_eight_bit
 from osediff_video.types import Plane
 
-cv2.utils.logging.setLogLevel(
-    cv2.utils.logging.LOG_LEVEL_SILENT
-)  # it prints to standard error what is raised here as an error
 WHITE = 65535
 BITS, PHOTOMETRIC, SAMPLE_FORMAT = 258, 262, 339
 WHITE_IS_ZERO, UNSIGNED = 0, 1

@@ -14,6 +14,7 @@ from osediff_video.images.decode import first_line, is_heic
 from osediff_video.images.embedded import find_turn, read_blocks
 from osediff_video.images.heic import is_turned
 from osediff_video.images.jpeg_metadata import drop_unreadable_segments
+from osediff_video.images.pixel_limit import read_without_pixel_limit
 from osediff_video.images.tiff_samples import HEIGHT, WIDTH
 from osediff_video.metadata.exif import parse_exif
 from osediff_video.metadata.tiff_block import SIGNATURES, TiffBlock
@@ -26,7 +27,7 @@ def read_geometry(path: Path) -> tuple[Orientation, tuple[int, int]]:
     try:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")  # what Pillow mutters of malformed metadata
-            return parse_geometry(read_input(path))
+            return read_without_pixel_limit(parse_geometry, read_input(path))
     except ReadError:
         raise
     except Exception as error:  # decoders of malformed files raise what they happen to meet

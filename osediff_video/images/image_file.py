@@ -30,6 +30,7 @@ from osediff_video.images.encode import SIXTEEN_BIT, encode
 from osediff_video.images.hdr_stills import SRGB_TAGS, is_like_srgb, parse_color, tag_color, to_full_range
 from osediff_video.images.metadata import JPEG, TIFF, XMP_ROOM, Metadata, describe_losses
 from osediff_video.images.phone import NOTHING, without_claims
+from osediff_video.images.pixel_limit import read_without_pixel_limit
 from osediff_video.images.record import Record, with_record
 from osediff_video.images.sampling import Sampling
 from osediff_video.metadata.exif import HEADER, JPEG_ROOM, pack_exif, parse_exif, replace_thumbnail, resize_exif
@@ -184,7 +185,7 @@ def read_image(path: Path, *, was_readable: bool = False) -> ImageFile:
             warnings.simplefilter("ignore")  # what Pillow mutters of malformed metadata
             if path.suffix.lower() in RAW_IMAGES and path.is_file():
                 raise ValueError(RAW)  # several of them look like a TIFF with a small preview
-            result = decode(retry_read(path, path.read_bytes, was_readable=was_readable))
+            result = read_without_pixel_limit(decode, retry_read(path, path.read_bytes, was_readable=was_readable))
     except ReadError:
         raise
     except FileNotFoundError as error:

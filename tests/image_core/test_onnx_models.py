@@ -246,11 +246,14 @@ def test_the_runtime_is_for_onnx_alone_and_its_absence_is_said(tmp_path, monkeyp
 
 def test_the_telemetry_of_the_runtime_is_off(tmp_path, monkeypatch):
     """With it, the runtime stores an identifier of the device in the user's cache."""
-    monkeypatch.delenv("ORT_DISABLE_TELEMETRY")
+    monkeypatch.delenv("ORT_DISABLE_TELEMETRY", raising=False)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     program = """
-import os, image_core.community.providers as providers
-assert os.environ["ORT_DISABLE_TELEMETRY"] == "1"
+import os, sys, image_core.community.providers as providers
+def check(event, arguments):
+    if event == "import" and arguments[0] == "onnxruntime":
+        assert os.environ["ORT_DISABLE_TELEMETRY"] == "1"
+sys.addaudithook(check)
 providers.gpu_providers()
 """
     subprocess.run([sys.executable, "-c", program], check=True)
