@@ -32,6 +32,7 @@ from benchmarks.support.encoded_clips import (
 from benchmarks.support.methods import PEER
 from benchmarks.support.methods import peer as general
 from benchmarks.support.stamp import stamp
+from image_core.community.providers import import_runtime
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale
 from osediff_video.metrics.vmaf import Vmaf
 from osediff_video.workflow.bench import peers
@@ -57,9 +58,7 @@ SHOWN = {
 def peer(name: str, folder: Path) -> Callable[[Path], Frames]:
     """Return what upscales two frames of a file with a peer."""
     if name == SPAN:
-        import onnxruntime
-
-        session = onnxruntime.InferenceSession(folder / f"{SPAN}.onnx")
+        session = import_runtime(SPAN).InferenceSession(folder / f"{SPAN}.onnx")
 
         def network(image: np.ndarray) -> np.ndarray:
             values = session.run(None, {session.get_inputs()[0].name: image.transpose(2, 0, 1)[None] / np.float32(255)})

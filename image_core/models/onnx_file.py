@@ -13,6 +13,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from image_core.bundle import Bundle
+from image_core.community.providers import import_runtime
 from image_core.compact.export import read_compact
 from image_core.compact.network import CompactNetwork
 from image_core.compact.rgb import add_doubled_detail, compose_rgb, convert_to_yuv, double_rgb
@@ -148,8 +149,8 @@ def export(bundle: Bundle, target: Path) -> None:
     """
     if target.exists():
         raise OutputError(f"{target}: already exists; choose another name")
+    onnxruntime = import_runtime("writing ONNX")
     try:
-        import onnxruntime
         import onnxscript  # noqa: F401 - torch needs it, and would say so in the middle
     except ImportError as error:
         raise ModelNotFoundError(f"writing ONNX: {import_complaint(error, 'onnx')}") from error

@@ -52,7 +52,8 @@ def list_animation_losses(info: VideoInfo) -> list[str]:
         return []
     found: dict[Any, Any] = {}
     # the reader reports damage
-    with suppress(OSError, ValueError, SyntaxError), open_input(info.path) as file, Image.open(file) as opened:
+    unreadable = OSError, ValueError, SyntaxError, Image.DecompressionBombError
+    with suppress(*unreadable), open_input(info.path) as file, Image.open(file) as opened:
         found = opened.info
     icc = found.get("icc_profile") if info.container != "apng" else None  # FFmpeg reports that of a PNG
     if info.container == "gif":

@@ -15,7 +15,7 @@ from typing import IO, Any, NamedTuple
 import cv2
 
 from image_core.device.memory import Workload
-from image_core.device.own_process import keep_memory, take_long_turns
+from image_core.device.own_process import configure_libraries, keep_memory, take_long_turns
 from image_core.device.processor import default_threads
 from image_core.errors import CheckpointError, MediaError
 from image_core.options import UpscaleOptions
@@ -73,6 +73,7 @@ def serve() -> None:
     Each message is answered, so that a parent that pauses stops its workers. The answer to None is the next task.
     """
     signal.signal(signal.SIGINT, signal.SIG_IGN)
+    configure_libraries()
     keep_memory()
     take_long_turns()
     cv2.setNumThreads(default_threads())

@@ -60,8 +60,6 @@ HOLDS_ALPHA = {"prores_ks", "ffv1", "libvpx-vp9", "qtrle", "png", "gif"}
 SDR = ColorTags(BT709, BT709, BT709, False)
 KEEPS_HDR = "--codec x265 or av1 with --pix-fmt yuv420p10le keeps it"
 
-os.environ.setdefault("SVT_LOG", "1")  # SVT-AV1 greets on standard error otherwise
-
 
 @dataclass(frozen=True)
 class EncoderPlan:
@@ -245,6 +243,7 @@ def add_video(container: OutputContainer, plan: EncoderPlan) -> VideoStream:
     context.flags |= Flags.frame_duration
     context.colorspace, context.color_range = plan.color.matrix, 2 if plan.color.full_range else 1
     context.color_primaries, context.color_trc = plan.color.primaries, plan.color.transfer
+    os.environ.setdefault("SVT_LOG", "1")  # SVT-AV1 greets on standard error otherwise
     with keeping_priority():
         context.open()
     return stream

@@ -17,13 +17,14 @@ IGNORED = re.compile(r"Error parsing option '?(\S+)|Unknown option: (\S+)|Invali
 LOG_SETTINGS = threading.RLock()
 """They are global: of two threads that overlap, the second would restore what the first has set."""
 
-# the level is the whole process's, so what other threads log meanwhile would be printed
-logging.getLogger("libav").addHandler(logging.NullHandler())
+DISCARD = logging.NullHandler()
+"""The level is the whole process's, so what other threads log meanwhile would be printed without a handler."""
 
 
 @contextmanager
 def refusing_ignored(codec: str) -> Iterator[None]:
     """Raise OutputError when the encoder that is opened inside passes over a setting."""
+    logging.getLogger("libav").addHandler(DISCARD)
     with LOG_SETTINGS:
         level, skips = av.logging.get_level(), av.logging.get_skip_repeated()
         av.logging.set_level(av.logging.WARNING)

@@ -14,6 +14,7 @@ from typing import cast
 import av
 import numpy as np
 
+from image_core.community.providers import import_runtime
 from image_core.device.processor import cores
 from image_core.errors import ModelNotFoundError
 from image_core.options import UpscaleOptions
@@ -78,7 +79,7 @@ def onnx_network(file: Path | None) -> Enlarge:
         )
     if importlib.util.find_spec("onnxruntime") is None:
         raise ModelNotFoundError("--against span needs onnxruntime: pip install onnxruntime, or leave it out")
-    import onnxruntime
+    onnxruntime = import_runtime("--against span")
 
     options = onnxruntime.SessionOptions()
     options.intra_op_num_threads = cores()  # by default it pins threads to all cores, also those that we may not use
