@@ -1,5 +1,7 @@
 """Take an image as a program holds it, an array of one to four channels or a PIL image, and return it in kind."""
 
+import copy
+import struct
 from dataclasses import replace
 from typing import Any, TypeVar, cast
 
@@ -9,12 +11,19 @@ from PIL import Image
 
 from image_core.errors import MediaError
 from osediff_video.images.decode import decode_pixels
-from osediff_video.images.image_file import ImageFile, pixels_of
+from osediff_video.images.decoded import check_memory
+from osediff_video.images.deep import WHITE
+from osediff_video.images.image_file import ImageFile, pixels_of, redraw_exif
+from osediff_video.metadata.exif import pack_exif, parse_exif
+from osediff_video.metadata.tiff_tags import extract_exif
 from osediff_video.types import ImageArray, Plane
 
 Held = TypeVar("Held", ImageArray, Image.Image)
 
 EXPECTED = "expected uint8 or uint16 of shape (H, W) for grey, (H, W, 3) for RGB or (H, W, 4) for RGBA, or a PIL image"
+
+EXIF_ERRORS = (SyntaxError, ValueError, TypeError, AttributeError, LookupError, ArithmeticError, OSError, struct.error)
+"""What Pillow raises when it reads or writes malformed EXIF."""
 
 
 def take_image(held: object, name: str) -> ImageFile:
@@ -35,9 +44,20 @@ def take_image(held: object, name: str) -> ImageFile:
 def take_pil_image(held: Image.Image, name: str) -> ImageFile:
     if 0 in held.size:
         raise MediaError(f"{name}: has no pixels")
-    decoded = decode_pixels(held.copy(), b"", None, [])  # a copy has no format, so no file's bytes are asked for
+    try:
+        check_memory(*held.size)
+    except ValueError as error:
+        raise MediaError(f"{name}: {error}") from error
+    image = held.copy()  # a copy has no format, so no file's bytes are asked for
+    if image.mode == "I" and fits_sixteen_bits(np.asarray(image)):  # Pillow opens a 16-bit PGM in this mode
+        image = image.convert("I;16")
+    decoded = decode_pixels(image, b"", None, [])
     pixels = copy_channels(np.atleast_3d(decoded.color), decoded.alpha)
     return replace(pixels, icc=decoded.icc, notes=tuple(decoded.notes))
+
+
+def fits_sixteen_bits(values: NDArray[Any]) -> bool:
+    return bool(values.min() >= 0 and values.max() <= WHITE)
 
 
 def copy_channels(color: NDArray[Any], alpha: NDArray[Any] | None) -> ImageFile:
@@ -55,6 +75,30 @@ def give_image(result: ImageFile, like: ImageArray | Image.Image) -> ImageArray 
     if not isinstance(like, Image.Image):
         return cast(ImageArray, pixels)
     image = Image.fromarray(pixels)
-    info = {"icc_profile": result.icc, "exif": like.info.get("exif")}
+    info = {"icc_profile": result.icc, "exif": carry_exif(like, result.image)}
     image.info = {key: value for key, value in info.items() if value}
     return image
+
+
+def carry_exif(source: Image.Image, result: ImageArray) -> bytes | None:
+    """Return the source's EXIF with the size and the thumbnail of the result. Malformed EXIF is only copied."""
+    factors = result.shape[1] / source.width, result.shape[0] / source.height
+    try:
+        exif = read_exif(source)
+        return exif and redraw_exif(exif, result, factors)
+    except EXIF_ERRORS:
+        return source.info.get("exif")
+
+
+def read_exif(image: Image.Image) -> bytes | None:
+    """Return what `getexif()` holds, which includes a TIFF's tags, an orientation in XMP and the caller's changes."""
+    current = copy.copy(image.getexif())
+    current.bigtiff = False  # EXIF has only the classic layout
+    packed = current.tobytes()
+    if stored := image.info.get("exif"):
+        original = Image.Exif()
+        original.load(stored)
+        if original.tobytes() == packed:
+            return cast(bytes, stored)  # rewriting would drop the thumbnail and break the offsets in maker notes
+    block, _ = extract_exif(parse_exif(packed))
+    return pack_exif(block) if block else None
