@@ -8,6 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from image_core.errors import OutOfMemoryError
+from image_core.upscalers.interface import Upscaler
 from osediff_video import Encoding, upscale
 from osediff_video.media.writing import encoder_check
 from tests.support.tiny_compact import pan, write_clip
@@ -60,6 +61,18 @@ def test_memory_that_runs_out_is_one_line_and_finished_frames_are_kept(clip, tmp
     done = subprocess.run(words, capture_output=True, text=True, check=False)
     assert done.returncode == 1 and done.stderr.splitlines()[-1].startswith("Error: not enough memory")
     assert upscale(clip, tmp_path / "out.mp4", scale=2, device="cpu").resumed >= 24
+
+
+def test_the_further_threads_of_x264_beside_a_gpu_count_as_memory(clip, tmp_path, monkeypatch):
+    """Measured for each pixel: 148 bytes with four threads, and 268 with the 16 beside a GPU."""
+    monkeypatch.setattr(encoder_check, "free_ram", lambda: 267 * 96 * 64)
+    monkeypatch.setattr("psutil.swap_memory", lambda: SimpleNamespace(free=0))
+    with monkeypatch.context() as on_gpu:
+        on_gpu.setattr(Upscaler, "is_on_gpu", True)
+        with pytest.raises(OutOfMemoryError, match="libx264"):
+            upscale(clip, tmp_path / "out.mp4", model="none", scale=2)
+    assert list(tmp_path.iterdir()) == [clip]
+    assert upscale(clip, tmp_path / "out.mp4", model="none", scale=2).frames == 50
 
 
 def test_an_encoder_that_cannot_fit_is_refused_before_the_work(clip, tmp_path, monkeypatch):

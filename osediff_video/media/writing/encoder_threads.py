@@ -13,18 +13,26 @@ X265_LOOKAHEAD_THREADS = 3
 
 SVT_LEVEL_BYTES = (245, 330, 465, 530, 595, 660)
 X264_BYTES = 160
+X264_THREAD_BYTES = 10
 X265_BYTES = 200
 X265_THREAD_BYTES = 10
 """The approximate RAM of an encoder for each pixel, at its default preset; see `benchmarks.encoder_memory`."""
 
+X264_USUAL_THREADS = 4
+"""`X264_BYTES` includes these; each further thread adds `X264_THREAD_BYTES`."""
 
-def estimate_encoder_bytes(codec: str, threads: int) -> int:
-    """Return an encoder's RAM for each pixel; 0 if it was not measured."""
+
+def estimate_encoder_bytes(codec: str, options: Mapping[str, str], threads: int) -> int:
+    """Return an encoder's RAM for each pixel; 0 if it was not measured. threads: the process's share of the cores."""
+    if codec == "libx264":
+        fixed = options.get("threads", "")
+        count = int(fixed) if fixed.isdecimal() else threads
+        return X264_BYTES + X264_THREAD_BYTES * max(0, count - X264_USUAL_THREADS)
     if codec == "libsvtav1":
         return SVT_LEVEL_BYTES[choose_svt_level(threads) - 1]
     if codec == "libx265":
         return X265_BYTES + X265_THREAD_BYTES * min(threads, 16)  # not measured beyond
-    return X264_BYTES if codec == "libx264" else 0
+    return 0
 
 
 def choose_svt_level(threads: int) -> int:
