@@ -18,6 +18,7 @@ from osediff_video.frame_trial import warn_of_room
 from osediff_video.job.awake import staying_awake
 from osediff_video.job.begin import plan_run
 from osediff_video.job.edits import KeepEdits, keep_edits
+from osediff_video.job.encoder_pace import encoder_for_device
 from osediff_video.job.finalize import count, finish_job
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import Job
@@ -27,6 +28,7 @@ from osediff_video.job.other_container import take_over
 from osediff_video.job.resume import choose_job_model, report_clips, running_job
 from osediff_video.job.stopwatch import Stopwatch
 from osediff_video.media.verify import Verification
+from osediff_video.media.writing.encoder_check import check_memory
 from osediff_video.media.writing.stdout import write_pipe
 from osediff_video.missing_segments import FIRST_FRAMES, make_segments
 from osediff_video.options import Order, VideoOptions
@@ -148,6 +150,7 @@ def earlier_result(plan: VideoPlan, finished: Finished, manifest: Manifest) -> R
 
 def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None], keep: KeepEdits) -> Result:
     """Make the segments that are missing, and the result of them. Raises as `upscale_video`."""
+    check_memory(encoder_for_device(plan, upscaler.is_on_gpu), plan.encoding, plan.info.frame_count_estimate)
     manifest, restart = build_manifest(plan, upscaler), plan.restart or plan.path == PIPE  # which is read only once
     if not restart and (other := take_over(plan.target, plan.sources, manifest)):
         upscaler.report(f"resuming with the frames that were made for {other.name}")

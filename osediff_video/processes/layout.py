@@ -104,8 +104,9 @@ def count_fitting(plan: VideoPlan, model: Upscaler, lookahead: int) -> int:
         each += TORCH_BYTES
     room = SHARE_OF_FREE * free_ram()
     cores = default_threads()
+    segments = plan.encoder.intermediate
     for count in range(cores, 1, -1):
-        encoder = estimate_encoder_bytes(plan.encoder.intermediate.codec, math.ceil(cores / count))
+        encoder = estimate_encoder_bytes(segments.codec, dict(segments.options), math.ceil(cores / count))
         if count * (each + (encoder or X264_BYTES) * pixels) <= room:
             return count
     return 1

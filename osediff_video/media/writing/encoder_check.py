@@ -72,7 +72,7 @@ def check_size(plan: EncoderPlan) -> None:
 
 def check_memory(plan: EncoderPlan, encoding: Encoding, frames: int | None) -> None:
     """Raise OutOfMemoryError where the encoder alone cannot fit: the system would kill the job without a word."""
-    needed = estimate_encoder_bytes(plan.codec, default_threads()) * plan.width * plan.height
+    needed = estimate_encoder_bytes(plan.codec, dict(plan.options), default_threads()) * plan.width * plan.height
     if encoding.preset or encoding.options or (frames or HELD_FRAMES) < HELD_FRAMES or needed <= (free := free_ram()):
         return
     if needed > free + psutil.swap_memory().free:
