@@ -14,7 +14,7 @@ from image_core.compact.estimator import WEIGHTS, DamageEstimator
 from image_core.compact.shape import CONTROL_WIDTH, CompactShape
 from image_core.controls import Controls
 from image_core.errors import CheckpointError
-from image_core.migrations.bundles import BUNDLED_ESTIMATORS
+from image_core.models.identity import BUNDLED_ESTIMATORS
 from image_core.storage.json_file import read_object
 from image_core.storage.json_rules import FLAG, check, whole
 
