@@ -6,7 +6,6 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from image_core.kinds import CONTROLS, KINDS
-from image_core.migrations.bundles import infer_kind
 from image_core.options import MAX_SCALE, MIN_SCALE, UpscaleOptions
 from image_core.step import EPSILON, RESIDUAL
 from image_core.storage.json_rules import ANY_OBJECT, FLAG, Rule, list_of, number, one_of, table_of, text, whole
@@ -46,8 +45,6 @@ RULES: Mapping[str, Rule] = {
     "source_chroma": number(0, 1),
     "precision": one_of("half", "fp32"),
     "partner": text(200),
-    "fusion_head": one_of("crisp", "faithful"),
-    "hold": one_of("none", "full", "low-band"),
     "timestep": whole(0, 99_999),
     "alpha_bar": number(1e-6, 1 - 1e-6),  # 0 leaves no signal to scale up, 1 no noise to take away
     "prediction": one_of(EPSILON, RESIDUAL),
@@ -67,12 +64,10 @@ RULES: Mapping[str, Rule] = {
 """What `bundle.json` may say."""
 
 OPTIONAL = (
-    "scale", "tiny_decoder", "partner", "fusion_head", "hold", "setting_of", "defaults", "prefilter", "grain",
-    "prediction", "deinterlacer", "pinned", "single_frame", "source_chroma",
+    "scale", "tiny_decoder", "partner", "setting_of", "defaults", "prefilter", "grain", "prediction", "deinterlacer",
+    "pinned", "single_frame", "source_chroma",
 )  # fmt: skip
 """Keys that are left out at their defaults."""
-
-SINCE_0_5_0 = ("kind", "networks", "controls", "precision")
 
 
 @dataclass(frozen=True)
@@ -81,7 +76,7 @@ class BundleConfig:
 
     kind: a key of `KINDS`; left empty, it follows from `autoencoder`. precision: "half" allows 16 bits by default; left
         empty, it is the kind's. files (relative path -> sha256) and networks: filled in by `write_config`.
-    partner: the model that an automatic name takes for small factors. fusion_head, hold: retired, and ignored.
+    partner: the model that an automatic name takes for small factors.
     scale: the default factor. prompts: the texts whose embeddings are stored. card: summary and provenance.
     tiny_decoder: folder of the AutoencoderTiny that decodes, within the bundle or absolute; None is the VAE's own.
     setting_of: the bundled model whose restoration network it runs. defaults: numbers for controls that are at auto.
@@ -109,8 +104,6 @@ class BundleConfig:
     controls: tuple[str, ...] = ()
     precision: str = ""
     partner: str | None = None
-    fusion_head: str = "faithful"
-    hold: str = "none"
     setting_of: str | None = None
     defaults: dict[str, float] | None = None
     prefilter: str | None = None
@@ -122,7 +115,9 @@ class BundleConfig:
     source_chroma: float = 0.0
 
     def __post_init__(self) -> None:
-        object.__setattr__(self, "kind", self.kind or infer_kind(self.autoencoder, self.files))
+        if not self.kind:
+            kinds = (name for name, kind in KINDS.items() if kind.autoencoder == self.autoencoder)
+            object.__setattr__(self, "kind", next(kinds, self.autoencoder))
         object.__setattr__(self, "precision", self.precision or KINDS[self.kind].precision)
 
     @property

@@ -11,22 +11,23 @@ from image_core.bundle.description import (
     LIGHT_UNET,
     OPTIONAL,
     RULES,
-    SINCE_0_5_0,
     TAGGER_FILES,
     TINY_FILES,
     WITHOUT_DIFFUSION,
     BundleConfig,
-    networks_in,
 )
 from image_core.errors import CheckpointError
 from image_core.kinds import KINDS, LITE, Kind
-from image_core.migrations.bundles import describe_by_name, infer_kind
+from image_core.migrations.bundles import migrate_description
 from image_core.options import OWN_DECODER
 from image_core.storage.files import sha256
 from image_core.storage.json_file import read_object
 from image_core.storage.json_rules import check, shown
 
 EMBEDDED = Path(__file__).parent.parent / "weights"
+
+BASIC_KEYS = ("name", "autoencoder", "files")
+"""The keys that every release wrote, from which the migration derives the others."""
 
 
 @dataclass(frozen=True)
@@ -106,12 +107,12 @@ def read_bundle(path: Path) -> Bundle:
             f"{file}: format version {shown(values.get('format_version'))}, this program reads {FORMAT_VERSION}; "
             "update osediff-video or import the model again"
         )
-    is_diffusion = values.get("autoencoder") in (None, *(k.autoencoder for k in KINDS.values() if k.is_diffusion))
+    check({key: values[key] for key in BASIC_KEYS if key in values}, RULES, str(file), needed=BASIC_KEYS)
+    values = migrate_description(values)
+    is_diffusion = any(kind.is_diffusion and kind.autoencoder == values["autoencoder"] for kind in KINDS.values())
     implied = {} if is_diffusion else WITHOUT_DIFFUSION
-    check(values, RULES, str(file), needed=[key for key in RULES if key not in (*OPTIONAL, *SINCE_0_5_0, *implied)])
-    values = {"networks": networks_in(values["files"]), **values, **implied}
-    if "kind" not in values:
-        values = describe_by_name(values["name"], infer_kind(values["autoencoder"], values["files"])) | values
+    check(values, RULES, str(file), needed=[key for key in RULES if key not in (*OPTIONAL, *implied)])
+    values |= implied
     _check_files(values, file)
     lists: dict[str, Any] = {key: tuple(value) for key, value in values.items() if isinstance(value, list)}
     return Bundle(path, BundleConfig(**values | lists))

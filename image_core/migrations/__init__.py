@@ -1,1 +1,1 @@
-"""Keep programs and unfinished jobs of earlier releases working. Imported only where those enter."""
+"""Convert the bundles and jobs that earlier releases stored to today's form, where they are read."""

@@ -13,8 +13,6 @@ from image_core.bundle import TAGGER_FILES, Bundle, BundleConfig, new_bundle, sa
 from image_core.bundle.description import BASE_CONV_IN
 from image_core.errors import CheckpointError, OutputError
 from image_core.lora import merge_lora, merged
-from image_core.migrations.bundles import is_named_for_faces
-from image_core.models.adapters import fold as fold  # importable from here, as in earlier releases
 from image_core.models.base import BaseFacts, check_base, find_weights, load_vae, open_unet
 from image_core.models.base_formats import open_base
 from image_core.models.licences import BASE_LICENCES, TAGGER_LICENCE, TINY_LICENCE
@@ -123,8 +121,11 @@ def _write_text_encoder(folder: Path, base: Path, prompts: Sequence[str], dtype:
 
 
 def is_face_model(weights: Path) -> bool:
-    """Return whether a file is the published face model, under any name, or is named like it."""
-    return is_named_for_faces(weights) or (weights.is_file() and matches(weights, FACE_BLOB_ID))
+    """Return whether a file is the published face model, under any name, or is named like it.
+
+    Only the name can mark other face weights: the published layout has no key for that.
+    """
+    return "face" in weights.name or (weights.is_file() and matches(weights, FACE_BLOB_ID))
 
 
 def describe(name: str, facts: BaseFacts, parts: Ingredients, prompts: tuple[str, ...], merged: bool) -> BundleConfig:

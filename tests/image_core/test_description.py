@@ -8,17 +8,17 @@ import numpy as np
 import pytest
 from safetensors.numpy import load_file, save_file
 
-from image_core.bundle import SINCE_0_5_0, Bundle, inherit_description, read_bundle, write_config
+from image_core.bundle import Bundle, inherit_description, read_bundle, write_config
 from image_core.compact.weights import ESTIMATOR_FILE, read_estimator
 from image_core.errors import CheckpointError
-from image_core.migrations.bundles import BUNDLED_ESTIMATORS
 from image_core.models.catalogue import EMBEDDED, find_model
-from image_core.models.identity import weights_digest
+from image_core.models.identity import BUNDLED_ESTIMATORS, weights_digest
 from image_core.models.mixing import mix_models
 from osediff_video import load_upscaler, upscale_frames
 from tests.support.tiny_lite import write_plain
 
 BUNDLED = sorted(path.name for path in EMBEDDED.iterdir())
+SINCE_0_5_0 = ("kind", "networks", "controls", "precision")
 
 
 def copy_of(model, folder, without=(), **changes):
@@ -98,7 +98,10 @@ def test_a_bundle_of_an_earlier_release_is_described_as_it_behaved(model, tmp_pa
         ({"kind": "other"}, "kind"),
         ({"networks": ["network", "absent"]}, "absent.safetensors"),
         ({"controls": ["sharpen"]}, "controls"),
-        ({"hold": True}, "hold"),
+        ({"kind": ["compact"]}, "kind"),
+        ({"files": 3}, "files"),
+        ({"name": []}, "name"),
+        ({"grain": "yes"}, "grain"),
     ],
 )
 def test_a_wrong_description_is_refused(change, named, tmp_path):
