@@ -11,8 +11,6 @@ from osediff_video.processes.pool import PROGRAM
 
 pytestmark = pytest.mark.integration
 
-SET_BY_RAY_CLUSTER = {"environment RAY_USAGE_STATS_ENABLED"}
-
 PRINT_SETTINGS = """
 import os, sys
 from PIL import Image
@@ -31,8 +29,7 @@ def run_python(*arguments):
 
 def test_importing_any_module_changes_no_setting():
     found = json.loads(run_python("-m", "tests.support.import_effects").stdout)
-    changes = {name: module for name, module in found["changes"].items() if name not in SET_BY_RAY_CLUSTER}
-    assert changes == {}
+    assert found["changes"] == {}
     assert "osediff_video.api.image" in found["modules"]
     assert "onnxruntime" not in found["modules"]  # only `import_runtime` turns its telemetry off
 

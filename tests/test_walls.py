@@ -35,8 +35,8 @@ HEAVY = {
 }
 
 
-OPEN_TO_ALL = ("image_core.storage.locks", "image_core.migrations.model_names")
-"""A thin layer over filelock, and the names of models in stored settings."""
+OPEN_TO_ALL = ("image_core.storage.locks", "image_core.storage.files", "image_core.migrations.model_names")
+"""Locks, atomic writing, and the names of models in stored settings."""
 
 
 def imports(tree: ast.AST, but: tuple[str, ...] = ()) -> set[str]:

@@ -14,8 +14,6 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any, Self
 
-os.environ.setdefault("RAY_USAGE_STATS_ENABLED", "0")
-
 import ray
 from ray.exceptions import RayActorError, RayError, RayTaskError
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
@@ -100,6 +98,7 @@ class WorkerPool:
         if self.settings.cluster is not None and self.choice.options.prefilter is not None:
             prefilter = find_model(self.choice.options.prefilter)
             self.prefilter = {name: prefilter.path / name for name in prefilter.names}
+        os.environ.setdefault("RAY_USAGE_STATS_ENABLED", "0")
         quiet: dict[str, Any] = {"log_to_driver": False, "logging_level": "error", "configure_logging": True}
         try:
             if self.settings.cluster is not None:

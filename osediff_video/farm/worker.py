@@ -19,6 +19,7 @@ from typing import Any
 
 import psutil
 
+from image_core.device.own_process import configure_libraries
 from image_core.errors import OseDiffError
 from image_core.models.catalogue import find_model
 from image_core.options import Engine, Precision, UpscaleOptions
@@ -88,6 +89,7 @@ class Worker:
     """
 
     def __init__(self, choice: ModelChoice, place: str | None = None) -> None:
+        configure_libraries()
         self.shelf = Shelf(Path(place or tempfile.gettempdir()) / f"osediff-shelf-{USER}")
         self.choice, self.place = choice, place
         remove_abandoned(Path(place or tempfile.gettempdir()))

@@ -81,7 +81,7 @@ def _override(tables: dict[str, Any], override: str) -> None:
     except tomllib.TOMLDecodeError:
         tables[key] = text  # a bare word is a string
     except ValueError as error:
-        raise RecipeError(f"--set {dotted}: {str(error).removeprefix('line 1: ')}") from error
+        raise RecipeError(f"--set {dotted}: {error}") from error
 
 
 def build(kind: type[T], table: Any, where: str) -> T:
