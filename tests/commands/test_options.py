@@ -400,6 +400,6 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
 
 def test_no_command_is_left_out():
     here = {"upscale", "preview", "probe", "plan", "assemble", "compare", "watch", "still", "image"}
-    tools = {"train", "finetune", "eval"}
+    tools = {"train", "finetune", "eval", "presets show"}
     tools |= {f"models {word}" for word in ("remove", "pull", "import", "mix", "export", "verify")}
     assert {command for command, options in OPTIONS.items() if options} == here | tools | {"gui", "bench", "restore"}

@@ -54,7 +54,7 @@ def list_recipe_keys(table=Recipe, prefix=""):
 def list_json_keys():
     """Yield the keys of the dictionaries and events that commands can print."""
     for file in Path(inspect.getfile(import_module("cli"))).parent.glob("**/*.py"):
-        if "web_ui" in file.parts:
+        if "web_ui" in file.parts or file.name == "flags.py":  # neither prints JSON
             continue
         for node in ast.walk(ast.parse(file.read_text(encoding="utf-8"))):
             if isinstance(node, ast.Dict):
