@@ -58,7 +58,6 @@ class OptionSpec:
     recorded: it decides the result, so a job resumes only with the same value.
     before: the value that gives the result of releases without it.
     convert: turns typed text into its value, or raises ValueError.
-    former_choices: further values, which only stored jobs have.
     bare: the value of its flag alone, and of True; None where a value must be given.
     """
 
@@ -93,7 +92,6 @@ class OptionSpec:
     recorded: bool = True
     before: Any
     convert: Callable[[str], Any] | None = None
-    former_choices: tuple[str, ...] = ()
     bare: Any = None
 
     def parse(self, value: Any) -> Any:
@@ -131,7 +129,7 @@ class OptionSpec:
                 return self.convert(str(value))
             except ValueError as error:
                 raise ValueError(str(error) if str(error).startswith(self.name) else f"{self.name}: {error}") from error
-        if self.kind == "choice" and value not in (*self.choices, *self.former_choices):
+        if self.kind == "choice" and value not in self.choices:
             raise self._refusal(value)
         if self.kind == "number" and self.range and not (self.auto and value == "auto"):
             if self.auto and (isinstance(value, bool) or not isinstance(value, int if self.integer else Real)):

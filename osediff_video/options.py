@@ -10,10 +10,20 @@ from osediff_video.encoding import Encoding
 from osediff_video.video_options import VideoOptions
 
 if TYPE_CHECKING:
+    from osediff_video.media.deinterlace import Deinterlacer
     from osediff_video.stage import Stage
+    from osediff_video.types import Window
 
 Layout = Literal["side", "split", "wipe"]
 LAYOUTS: tuple[str, ...] = get_args(Layout)
+
+
+@dataclass(frozen=True)
+class Detected:
+    """Hold what `--deinterlace auto` and `--crop auto` chose for a source. A job keeps it, whatever is found later."""
+
+    deinterlacer: "Deinterlacer | None"
+    window: "Window | None"
 
 
 @dataclass(frozen=True)
@@ -26,7 +36,7 @@ class Order:
     overwrite: an existing target may be replaced.
     restart: unfinished work is discarded, and says nothing of how to go on.
     stages: the user's own, which follow the model.
-    began_unrotated: its job has frames as they are coded, as releases up to 0.9.0 wrote them for any target.
+    detected: what its unfinished job began with; None is to detect it.
     """
 
     source: Path
@@ -37,7 +47,7 @@ class Order:
     overwrite: bool = False
     restart: bool = False
     stages: "tuple[Stage, ...]" = ()
-    began_unrotated: bool = False
+    detected: Detected | None = None
 
 
 def option_specs() -> tuple[OptionSpec, ...]:

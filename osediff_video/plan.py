@@ -23,7 +23,7 @@ from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.media.writing.encoder_check import choose_encoder, try_encoder
 from osediff_video.media.writing.room import check_room
 from osediff_video.media.writing.stdout import MUXER
-from osediff_video.options import Order, VideoOptions
+from osediff_video.options import Detected, Order, VideoOptions
 from osediff_video.other_streams import plan_other_streams
 from osediff_video.output_format import after_stages, get_format, get_suffix, video_size
 from osediff_video.sources.animation import AnimationSource
@@ -61,7 +61,6 @@ class VideoPlan:
     model_size: height and width of the model's result, where a later stage changes the size.
     recording: what a camcorder's stream says about when and where it was made.
     kept_names: with `--keep-names`, the name of the result of each frame in the source's folder.
-    upright: for a job of an earlier release whose frames are rotated at the end, the plan of that result.
     """
 
     source: Source
@@ -81,7 +80,6 @@ class VideoPlan:
     model_size: tuple[int, int] | None = None
     recording: Recording = NO_RECORDING
     kept_names: tuple[str, ...] = ()
-    upright: "VideoPlan | None" = None
 
     @property
     def info(self) -> VideoInfo:
@@ -148,6 +146,11 @@ class VideoPlan:
         return max(24, min(240, round(4 * self.info.frame_rate)))
 
 
+def get_detected(plan: VideoPlan) -> Detected:
+    """Return how the source of a plan is deinterlaced and cropped."""
+    return Detected(getattr(plan.source, "deinterlace", None), plan.info.window)
+
+
 def deciding_factor(plan: VideoPlan) -> float:
     """Return the upscale factor by which a model is chosen; infinite where only a one-step model will do."""
     if list_latent_flags(plan.options):
@@ -165,25 +168,21 @@ def plan_video(order: Order, *, room: bool = True, creates_folder: bool = False)
     check_target(order.source, order.target, order.overwrite, order.encoding.frames, creates_folder, kept)
     for flag in torch_settings(order.options):
         require_torch(flag, "leave it out")
-    asked = order.options
     order, opened, notes = open_for_target(order)
     if order.options.keep_names and not kept:
         notes.append("--keep-names: without effect, it is for an image sequence that is written as one")
     plan = plan_opened(opened, order, [*notes, *describe_rate(opened.info, order)], room=room)
     if kept and (plan.is_retimed or plan.encoder.time_base != plan.info.time_base):
         raise OutputError(f"{order.source}: --keep-names has no names for new frames; leave it out, or keep the rate")
-    if order.began_unrotated and order.options != asked:
-        unrotated = plan_opened(open_source(order.source, asked)[0], replace(order, options=asked), room=False)
-        return replace(unrotated, notes=plan.notes, upright=plan)
     return replace(plan, kept_names=tuple(kept))
 
 
 def open_for_target(order: Order) -> tuple[Order, Source, list[str]]:
     """Open the source, upright if the target cannot hold its rotation, and return the order as it then is."""
     if not order.options.keep_rotation or get_suffix(order) in HOLD_ROTATION:
-        return order, *open_source(order.source, order.options)
+        return order, *open_source(order.source, order.options, detected=order.detected)
     upright = replace(order, options=replace(order.options, keep_rotation=False))
-    opened, notes = open_source(order.source, upright.options)
+    opened, notes = open_source(order.source, upright.options, detected=order.detected)
     notes.append("--keep-rotation: without effect, this output has no rotation tag; its frames are upright")
     return order if opened.info.orientation == UPRIGHT else upright, opened, notes
 

@@ -20,7 +20,7 @@ from osediff_video.job.begin import plan_run
 from osediff_video.job.edits import KeepEdits, keep_edits
 from osediff_video.job.encoder_pace import encoder_for_device
 from osediff_video.job.finalize import count, finish_job
-from osediff_video.job.finished import Finished
+from osediff_video.job.finished import UNKNOWN_SETTINGS, Finished
 from osediff_video.job.folder import Job
 from osediff_video.job.forecast import SizeForecast
 from osediff_video.job.manifest import Manifest, build_manifest
@@ -145,7 +145,8 @@ def earlier_result(plan: VideoPlan, finished: Finished, manifest: Manifest) -> R
     """Return the result that an earlier run made. Raises OutputError where it is another one's."""
     if not finished.is_of(plan, manifest):
         raise TargetExistsError(f"{plan.target}: already exists, made of another source or with other settings")
-    return Result(plan.target, finished.frames, finished.frames, 0.0, (), Faults(), None, already_finished=True)
+    notes = () if finished.manifest else (UNKNOWN_SETTINGS,)
+    return Result(plan.target, finished.frames, finished.frames, 0.0, notes, Faults(), None, already_finished=True)
 
 
 def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None], keep: KeepEdits) -> Result:

@@ -22,7 +22,6 @@ from image_core.option_spec import (
     option,
 )
 from image_core.options import MAX_DRAWS, Draws
-from osediff_video.migrations.deinterlace import ALIASES, AS_BEGUN, FORMER_AUTO
 from osediff_video.parsing import (
     AUTO_CROP,
     AUTO_SIZE,
@@ -76,7 +75,7 @@ class VideoOptions:
     deinterlace: Deinterlace = option(
         "auto", help="Deinterlacing: fields is double rate (bob), on is single rate, film is inverse telecine; auto "
         "detects which is needed.",
-        group=READING, short_help=True, former_choices=(FORMER_AUTO, *ALIASES, *AS_BEGUN),
+        group=READING, short_help=True,
     )
     keep_rotation: bool = option(
         False, help="Keep the rotation as metadata instead of rotating the frames, where the format has it.",
@@ -182,11 +181,6 @@ class VideoOptions:
         None, help="Fine luma grain to add last, as its deviation in 8-bit code values: about 1.5 hides waxy skin and "
         "foliage. Black bars and flat graphics get none; auto adds it only where live action is smooth.",
         unset="auto with best, else 0", range=(0, 10), rare=True, per_scene=True, before=0.0, stage="add grain",
-    )
-    detection: int = option(
-        2, help="Internal: version of the black bar detection. A resumed job keeps the one it began with, so "
-        "that its crop stays the same.",
-        commands=(), web=False, in_presets=False, before=1,
     )
     guard: bool | None = option(
         None, help="Fidelity guard: put back what the model erased and noise cannot explain, such as rain and stars, "

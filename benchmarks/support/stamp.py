@@ -10,7 +10,8 @@ from image_core.models.catalogue import EMBEDDED, find_model
 from image_core.models.identity import weights_digest
 from image_core.options import UpscaleOptions
 from image_core.storage.files import sha256
-from osediff_video.job.manifest import BEFORE_IT_EXISTED, DEFAULTS, UNDECISIVE
+from osediff_video.job.manifest import DEFAULTS, UNDECISIVE
+from osediff_video.migrations.settings import BEFORE_IT_EXISTED
 
 ROOT = Path(__file__).parents[2]
 KEY, EXTERNAL = "measured_with", "external"
@@ -24,7 +25,7 @@ AUXILIARY = {
 
 ESTIMATORS = {"video": "estimator", "image": "photo_estimator"}
 
-IGNORED = UNDECISIVE | {"scale", "draws", "fps", "pipe_format", "detection", "deinterlacer"}
+IGNORED = UNDECISIVE | {"scale", "draws", "fps", "pipe_format", "deinterlacer"}
 """Options whose defaults shape no stored result: the sources are progressive files, and are not cropped."""
 
 Scope = Literal["video", "image"]

@@ -1,7 +1,9 @@
 """Identify the model of a job that an earlier release began."""
 
+from collections.abc import Mapping
+
 from image_core.bundle import Bundle, read_bundle
-from image_core.models.catalogue import EMBEDDED, TIERS
+from image_core.models.catalogue import EMBEDDED
 from image_core.models.identity import weights_digest
 from image_core.storage.files import sha256
 from image_core.upscalers.interface import Upscaler
@@ -36,36 +38,29 @@ SHIPPED: dict[str, set[str]] = {
 """Each bundled model, and the digests by which the jobs of releases know its predecessors."""
 
 
-def find_former_model(upscaler: Upscaler) -> str | None:
-    """Return the model that the name of this one stood for in 0.7.0, if that was another."""
-    asked = str((upscaler.loaded_as or {}).get("model"))
-    return "lite-x2-fast" if asked.lower() == "fast" and upscaler.name == TIERS["fast"] else None
-
-
 def replaced_digests(identity: str) -> set[str]:
     """Return the digests of a bundled model's predecessors; none for a user's model, even of the same name."""
     name, digest = [*identity.split(" "), ""][:2]
-    if name not in SHIPPED:
+    if name not in SHIPPED or digest != weights_digest(read_bundle(EMBEDDED / name)):
         return set()
-    bundle = read_bundle(EMBEDDED / name)
-    own = weights_digest(bundle), former_digest(bundle)
-    return SHIPPED[name] - {digest} if digest in own else set()
+    return SHIPPED[name] - {digest}
 
 
-def predecessors(identity: str) -> set[str]:
-    """Return the identities that releases recorded where this model runs now."""
-    return {identity.replace(identity.split(" ")[1], former, 1) for former in replaced_digests(identity)}
+def replaces(identity: str, recorded: str, any_digest: bool = False) -> bool:
+    """Return whether a model has replaced the bundled weights that a job recorded, in any precision.
 
-
-def replaces(identity: str, recorded: str) -> bool:
-    """Return whether a model has replaced the bundled weights that a job recorded, in any precision."""
+    any_digest: the caller knows that it has, so that only the prefilters are compared.
+    """
     now, before = (one.partition(" after ")[2].split(" ")[0] for one in (identity, recorded))  # a prefilter's digest
-    return now == before and not replaced_digests(identity).isdisjoint(recorded.split(" "))
+    return now == before and (any_digest or not replaced_digests(identity).isdisjoint(recorded.split(" ")))
 
 
-def without_openvino(identity: str) -> str:
-    """Return a recorded identity as it reads for the backend that took OpenVINO's place."""
-    return identity.partition(" openvino")[0]
+def to_present_names(recorded: str, digests: Mapping[str, str]) -> str:
+    """Return a recorded identity without retired engines and model names. digests: from `map_former_digest`."""
+    words = recorded.partition(" openvino")[0].split(" ")
+    if words[0] in ("lite-cascade", "lite-vivid") and not SHIPPED["lite"].isdisjoint(words):
+        words[0] = "lite"
+    return " ".join(digests.get(word, word) for word in words)
 
 
 def former_digest(bundle: Bundle) -> str:
@@ -77,9 +72,8 @@ def former_digest(bundle: Bundle) -> str:
     return RELEASED.get(before) or (before if bundle.has_light_unet else sha256(bundle.path / "bundle.json")[:16])
 
 
-def former_identity(upscaler: Upscaler) -> str:
-    """Return what releases up to 0.2.0 recorded as the model's identity."""
-    if (spec := upscaler.spec) is None:
-        return getattr(upscaler, "former_identity", upscaler.identity)
-    digest = weights_digest(spec.bundle)
-    return upscaler.identity.replace(digest, former_digest(spec.bundle), 1)
+def map_former_digest(upscaler: Upscaler) -> dict[str, str]:
+    """Return the digest of a model's weights by its `former_digest`; nothing for a model without a bundle."""
+    if upscaler.spec is None:
+        return {}
+    return {former_digest(upscaler.spec.bundle): weights_digest(upscaler.spec.bundle)}

@@ -184,6 +184,8 @@ class Driver:
         """Take hold of the job of a video, since it is known what decides its bits. Raises OSError or OseDiffError."""
         video = self.videos[number]
         if (result := video.earlier(manifest)) is not None:
+            for note in result.notes:
+                self.listener.show_message(f"note: {result.target}: {note}")
             self.conclude(video, result)
             self.end(number)
             return

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from image_core.errors import OutputError
 from osediff_video.job.awake import staying_awake
-from osediff_video.job.begin import as_released
+from osediff_video.job.begin import as_begun
 from osediff_video.job.edits import keep_edits
 from osediff_video.job.finalize import count
 from osediff_video.job.first_pass import read_first_pass
@@ -37,7 +37,7 @@ def assemble_job(
             f"{job_folder(target)}: holds no planned job; run osediff-video plan, and upscale with --segments, first"
         )
     order = replace(first_pass.order, source=source or first_pass.order.source, overwrite=overwrite)
-    plan = plan_video(as_released(order))
+    plan = plan_video(as_begun(order))
     with staying_awake(), Job(plan.target, plan.sources, None) as job:
         assert job.first_pass is not None
         check_all_there(job.folder, job.gaps(), job.first_pass.count)

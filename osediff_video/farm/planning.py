@@ -9,7 +9,7 @@ from image_core.errors import OutputError
 from image_core.upscalers.interface import Upscaler
 from osediff_video.chain import build_pipeline
 from osediff_video.color.curves import Curves
-from osediff_video.job.begin import as_released
+from osediff_video.job.begin import as_begun
 from osediff_video.job.first_pass import FirstPass, write_first_pass
 from osediff_video.job.folder import Job
 from osediff_video.job.manifest import build_manifest
@@ -57,7 +57,7 @@ def plan_job(
     planned: Callable[[VideoPlan], None] = lambda _: None,
 ) -> Planned:
     """Plan a video and record it in the job's folder, with what reading it once finds. Raises as `upscale_video`."""
-    order = as_released(order)
+    order = as_begun(order)
     plan = plan_video(order, room=room)
     if PIPE in (plan.path, plan.target):
         raise OutputError("segments made by several processes need a file as input and as output, not a pipe")

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from image_core.upscalers.interface import Upscaler
 from osediff_video.job.awake import staying_awake
-from osediff_video.job.begin import as_released
+from osediff_video.job.begin import as_begun
 from osediff_video.job.finalize import count
 from osediff_video.job.folder import Job
 from osediff_video.job.manifest import build_manifest
@@ -42,7 +42,7 @@ def make_range(
 
     mixed: what computes may differ from what planned it, and bits with it. Raises as `upscale_video`.
     """
-    plan = plan_video(as_released(order), room=False)
+    plan = plan_video(as_begun(order), room=False)
     planned(plan)
     with staying_awake(upscaler.report):
         return make_planned(plan, upscaler, segments, mixed=mixed, progress=progress)

@@ -16,14 +16,14 @@ from osediff_video.job.edits import KeepEdits
 from osediff_video.job.finalize import count
 from osediff_video.job.finished import Finished
 from osediff_video.job.first_pass import FirstPass, read_first_pass
-from osediff_video.job.folder import MANIFEST, Job, job_folder
+from osediff_video.job.folder import Job, job_folder
 from osediff_video.job.manifest import Manifest
 from osediff_video.job.other_container import take_over
 from osediff_video.job.record import read_record
 from osediff_video.job.resume import recorded_backend
 from osediff_video.media.writing.segment import adopt_segment
 from osediff_video.options import Order, VideoOptions
-from osediff_video.plan import VideoPlan
+from osediff_video.plan import VideoPlan, get_detected
 from osediff_video.run import Progress, Result, earlier_result, job_result
 from osediff_video.suffixes import PIPE
 from osediff_video.target import create_folder
@@ -70,7 +70,7 @@ class VideoJob:
 
     def began_with(self) -> Mapping[str, Any]:
         """Return what computed the part that an earlier run has finished; nothing where there is none."""
-        record = None if self.plan.restart else read_record(job_folder(self.plan.target) / MANIFEST, self.plan.sources)
+        record = None if self.plan.restart else read_record(job_folder(self.plan.target))
         return record.manifest.computation if record else {}
 
     def earlier(self, manifest: Manifest) -> Result | None:
@@ -133,7 +133,7 @@ def plan_video_job(task: Task, settings: FarmOptions) -> VideoJob:
     plan, finished = plan_run(order)
     options = replace(plan.options, **named_files(plan.options))
     known = replace(order, source=order.source.absolute(), target=plan.target, encoding=plan.encoding, options=options)
-    known = replace(known, began_unrotated=plan.upright is not None)
+    known = replace(known, detected=get_detected(plan))
     shipped = files_to_ship(known, settings)
     digests = {str(path): digest for digest, path in shipped.items()}
     return VideoJob(task, plan, RemoteVideo(known, digests, settings.mixed, recorded_backend(order)), finished, shipped)

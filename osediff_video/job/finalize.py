@@ -18,7 +18,7 @@ from osediff_video.job.finished import Finished, record_finished
 from osediff_video.job.folder import Job
 from osediff_video.job.gaps import drop_gaps
 from osediff_video.job.identity import compute_signature, files_of
-from osediff_video.job.track import Track, rotate_segments, video_track
+from osediff_video.job.track import Track, video_track
 from osediff_video.media.appearance import level_differences, tag_differences, time_differences
 from osediff_video.media.cut import Cut
 from osediff_video.media.file_tags import timecode_at
@@ -71,13 +71,9 @@ def finish_job(
     cut = cut_of(plan, segments)
     made = describe(job.manifest.settings["model"], plan.info.height, plan.height) if plan.options.record else None
     part = job.folder / f"result{plan.suffix}"
-    folder, encoded = job.folder, segments
     notes = combing_notes(plan)
-    if plan.upright:
-        plan, folder, encoded = rotate_segments(plan, folder, segments, progress)
-        notes.append("an earlier release began this job with unrotated frames: they were rotated and encoded again")
     if plan.is_video:
-        track, track_notes = video_track(plan, folder, encoded, progress)
+        track, track_notes = video_track(plan, job.folder, segments, progress)
         announce("writing the result")
         assembled = join_segments(assembly_of(plan, track, cut, jumps, made), part, plan)
         announce("verifying the result")
@@ -85,7 +81,7 @@ def finish_job(
         notes += [*track_notes, *assembled.notes]
         notes += write_subtitle_files(assembled.subtitles, plan.path, plan.target)
     else:
-        export_images(plan, folder, encoded, part, made, progress)
+        export_images(plan, job.folder, segments, part, made, progress)
         check = None
     if gaps:
         check = report_gaps(check, count(segments), plan, gaps)
@@ -96,7 +92,8 @@ def finish_job(
     notes += keep(plan.target) if plan.overwrite else []
     rename_to_target(plan, part)
     if faults.is_complete and (check is None or check.ok):
-        record_finished(plan.target, Finished(count(segments), job.identity.result(), job.manifest, signature))
+        finished = Finished(count(segments), job.identity.result(), job.manifest.stored_values(), signature)
+        record_finished(plan.target, finished)
     try:
         job.remove()
     except OutputError as error:  # the result is in place

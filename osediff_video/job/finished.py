@@ -9,6 +9,7 @@ from contextlib import suppress
 from dataclasses import asdict, dataclass
 from functools import lru_cache
 from pathlib import Path
+from typing import Any
 
 import platformdirs
 
@@ -16,12 +17,17 @@ from image_core.errors import OseDiffError
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.job.attributes import attach_record, read_attached
 from osediff_video.job.identity import Identity, compute_signature, is_unchanged, stamp_of
-from osediff_video.job.manifest import BEFORE_IT_EXISTED, Manifest, extract_weights
-from osediff_video.media.probe import probe
-from osediff_video.migrations.settings import former_fingerprints
+from osediff_video.job.manifest import Manifest, extract_weights
+from osediff_video.migrations.settings import Asked, migrate_manifest
 from osediff_video.plan import VideoPlan
+from osediff_video.suffixes import HOLD_ROTATION
 
 MOST_RECORDS = 10_000  # two for each result
+
+UNKNOWN_SETTINGS = "an earlier release made it, and its settings cannot be compared; --overwrite makes it again"
+
+TIMING = {"rate", "time_base", "segment_frames"}
+"""What follows from the source and the options, by detection that a release may improve."""
 
 
 @dataclass(frozen=True)
@@ -30,13 +36,13 @@ class Finished:
 
     frames: number of frames in it.
     source: identity of what it was made from.
-    manifest: with what; 0.2.0 recorded a hash of the settings alone.
-    signature: of the source, as `compute_signature` returns it; releases up to 0.8.0 recorded none.
+    manifest: with what, as it is stored; None where only a hash of that is.
+    signature: of the source, as `compute_signature` returns it; empty where none is stored.
     """
 
     frames: int
     source: Identity
-    manifest: Manifest | str
+    manifest: dict[str, Any] | None
     signature: str = ""
 
     def has_source(self, sources: Sequence[Path]) -> bool:
@@ -46,33 +52,27 @@ class Finished:
                 return compute_signature(sources) == self.signature
         return is_unchanged(sources, self.source)
 
+    def read_manifest(self, now: Manifest | None = None) -> Manifest | None:
+        """Return the manifest in today's form. now: as in `read_record`."""
+        if self.manifest is None:
+            return None
+        values, _ = migrate_manifest(self.manifest, Asked(now.settings, now.digests) if now else Asked())
+        return Manifest(values["settings"], values["computation"], tuple(values["usual"]))
+
     def is_of(self, plan: VideoPlan, manifest: Manifest) -> bool:
-        """Return whether `plan` would make this very result again. Raises MediaError for a missing source."""
-        if isinstance(self.manifest, str):
-            former = manifest.as_released()
-            found = {name: value for name, value in encoded_as(plan).items() if name in former.usual}
-            hashes = former_fingerprints(former.settings, former.usual, former.former_model, BEFORE_IT_EXISTED, found)
-            is_same = self.manifest in hashes
-        else:
-            changed = self.manifest.changed_settings(manifest)
+        """Return whether it is the result of `plan`, as far as is recorded. Raises MediaError for a missing source."""
+        stored = self.read_manifest(manifest)
+        ignored = TIMING if plan.suffix in HOLD_ROTATION else TIMING | {"keep_rotation"}
+        for name, old, new in stored.changed_settings(manifest) if stored else ():
             # the precision that "auto" takes depends on the machine and on the release
-            is_same = all(name == "model" and in_any_precision(old, new) for name, old, new in changed)
-        return is_same and self.has_source(plan.sources)
+            if name not in ignored and not (name == "model" and in_any_precision(old, new)):
+                return False
+        return self.has_source(plan.sources)
 
 
 def in_any_precision(*models: str) -> bool:
     """Return whether the identities of models differ by their precision alone."""
     return len({re.sub(r" b?float\d+", "", extract_weights(model)) for model in models}) == 1
-
-
-def encoded_as(plan: VideoPlan) -> dict[str, object]:
-    """Return those settings of the finished result whose rules have changed since 0.2.0. Raises MediaError."""
-    if not plan.is_video:
-        return {}
-    info = probe(plan.target)
-    codec = "libx264" if info.codec == "h264" else plan.encoder.codec
-    sizes = {"width": info.width, "height": info.height, "sample_aspect_ratio": str(info.sample_aspect_ratio)}
-    return sizes | {"codec": codec, "pix_fmt": info.pix_fmt}
 
 
 def record_file(target: Path) -> Path:
@@ -121,7 +121,7 @@ def find_finished(target: Path) -> Finished | None:
             content = read_signature(target, stamp)
             if values.get("content") != content:
                 values = read_sealed(locate_record(content)) or read_attached(target, content)
-        manifest = Manifest(**values["manifest"]) if "manifest" in values else str(values["settings"])
-        return Finished(values["frames"], Identity(**values["source"]), manifest, values.get("signature", ""))
+        source = Identity(**values["source"])
+        return Finished(values["frames"], source, values.get("manifest"), values.get("signature", ""))
     except (KeyError, TypeError, OSError, OseDiffError):
         return None

@@ -20,14 +20,12 @@ from osediff_video.job.identity import Identity, identify, identify_beside, is_u
 from osediff_video.job.locks import LOCK, Hold, RangeOfJob, WholeJob
 from osediff_video.job.manifest import Manifest
 from osediff_video.job.ownership import OUR_NAME, claim_folder, remove_folder
-from osediff_video.job.record import Record, read_record, write_record
+from osediff_video.job.record import MANIFEST, Record, read_record, write_record
 from osediff_video.job.replaced_frames import forget_damaged_frame, has_same_start, record_damaged_frame
 from osediff_video.media.writing.segment import Segment, load_segment, load_segments
-from osediff_video.migrations.first_release import carry_over
+from osediff_video.migrations.jobs import migrate_files
 from osediff_video.sources.folder import DamagedFrameError
 from osediff_video.suffixes import job_folder
-
-MANIFEST = "manifest.json"
 
 
 @check_arguments
@@ -76,7 +74,7 @@ class Job:
     first_pass: what was found by reading the source once; None where nobody planned the job.
     segments: what was finished before, whole as it was written; only those of `indices`. Everything else
     is of an interrupted segment and is made again. Without a manifest nothing counts as finished.
-    notes: versions that were upgraded since the job began. of_preset: the settings that are left to its preset.
+    notes: what was upgraded since the job began. of_preset: the settings that are left to its preset.
     """
 
     def __init__(
@@ -150,37 +148,44 @@ class Job:
         self.lock.release()
 
     def _resume(self) -> None:
-        path = self.folder / MANIFEST
-        if not self.restart and path.exists():
-            record = read_record(path, self.sources)
-            if record is None:
-                raise OtherJobError(f"{path}: is damaged; use --restart to start over")
-            wanted, stored = self._wanted or record.manifest, record.manifest
-            if self.indices is None:
-                record = replace(record, manifest=stored.with_bitrate_of(wanted))
-            is_repaired = has_same_start(self.folder, self.sources) and not is_unchanged(self.sources, record.source)
-            if is_repaired:
-                record = replace(record, source=identify(self.sources))
-            self.is_of_earlier_release = record.program != version("osediff-video")
-            self._check_settings(record, wanted)
-            self.manifest, self.of_preset = record.manifest.completed(wanted), record.manifest.left_to_preset(wanted)
-            self.identity = Future()
-            self.identity.set_result(record.source)
-            if record.format == 1:
-                carry_over(self.folder)
-            # `assemble` reads the bitrate from there
-            if record.format == 1 or record.manifest is not stored or is_repaired:
-                write_record(path, record.source, self.manifest)
-            self.first_pass = read_first_pass(self.folder)
-            if self.first_pass is None and self._is_of_others:
-                raise self._unplanned()
-            self.segments = self._load()
+        if not self.restart and (self.folder / MANIFEST).exists():
+            self._open_record()
         else:
             assert self._wanted is not None
             self._clear()
             self.manifest = self._wanted
             self.identity = identify_beside(self.sources)
         self._remove_unfinished()
+
+    def _open_record(self) -> None:
+        """Take over the stored job. It is rewritten only after every check, so that a refused one stays as it is."""
+        record = read_record(self.folder, self.sources, self._wanted)
+        if record is None:
+            raise OtherJobError(f"{self.folder / MANIFEST}: is damaged; use --restart to start over")
+        stored = record.manifest
+        wanted = self._wanted or stored
+        if self.indices is None:
+            record = replace(record, manifest=stored.with_bitrate_of(wanted))
+        is_repaired = has_same_start(self.folder, self.sources) and not is_unchanged(self.sources, record.source)
+        if is_repaired:
+            record = replace(record, source=identify(self.sources))
+        self.is_of_earlier_release = record.program != version("osediff-video")
+        self._check_settings(record, wanted)
+        self.manifest = record.manifest.completed(wanted)
+        self.of_preset = record.manifest.left_to_preset(wanted)
+        self.identity = Future()
+        self.identity.set_result(record.source)
+        self.first_pass = read_first_pass(self.folder)
+        if self.first_pass is None and self._is_of_others:
+            raise self._unplanned()
+        self.segments = self._load()
+        if self._wanted is None and self.gaps():
+            return  # `assemble` refuses it
+        if migrate_files(self.folder, record.migration, is_shared=self.indices is not None):
+            self.segments = self._load()
+        # `assemble` reads the bitrate from there
+        if record.migration.is_changed or record.manifest is not stored or is_repaired:
+            write_record(self.folder, record.source, self.manifest, record.program)
 
     def _check_settings(self, record: Record, wanted: Manifest) -> None:
         """Refuse to go on with what would make other frames, or from another source. Raises OutputError."""
@@ -191,7 +196,7 @@ class Job:
         if not is_unchanged(self.sources, record.source):
             changes.insert(0, "the input file changed")
         if not changes:
-            self.notes = [] if self.mixed else record.manifest.upgrades(wanted)
+            self.notes = record.migration.notes + ([] if self.mixed else record.manifest.upgrades(wanted))
             if is_upgraded:
                 self.notes.append(
                     f"osediff-video {record.program} began this job: its frames are kept, the rest may look different"
@@ -246,7 +251,7 @@ class Job:
         with self._writing():
             forget_damaged_frame(self.folder)
             if not (self.folder / MANIFEST).exists():
-                write_record(self.folder / MANIFEST, self.identity.result(), self.manifest)
+                write_record(self.folder, self.identity.result(), self.manifest, version("osediff-video"))
 
     def check_sources(self) -> None:
         """Refuse to resume with sources other than those the job began with. Raises MediaError."""

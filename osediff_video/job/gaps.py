@@ -20,7 +20,7 @@ MOST_REREAD = 8
 
 
 def repair_earlier_job(plan: VideoPlan, job: Job) -> None:
-    """Drop the gaps of a job that an earlier release began, with a note: up to 0.9.0, a failed read skipped frames."""
+    """Drop the gaps of a job that an earlier release began, with a note: a failed read may have skipped frames."""
     if not (job.is_of_earlier_release and job.segments) or job.indices is not None:
         return
     stored = read_source_times(plan, list_times(plan, job.segments[-1:])[-1])

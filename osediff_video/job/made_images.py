@@ -15,6 +15,9 @@ from osediff_video.job.identity import stamp_of
 
 BUCKET_DIGITS = 2  # of a hash: each of 256 journals stays short
 
+ANY_SETTINGS = "any"
+"""Stands among the settings of a result whose hash may have been computed by other rules."""
+
 
 def find_made_image(source: Path, target: Path) -> set[str] | None:
     """Return the settings with which the target was made of this source; None if it is no known result."""
@@ -28,7 +31,7 @@ def find_made_image(source: Path, target: Path) -> set[str] | None:
     facts = read_former_journal(target.parent).get(target.name)
     if not facts or facts[0] != stamp_of([target]):
         return None
-    return set(facts[2:]) if facts[1:2] == [stamp_of([source])] else set()
+    return {*facts[2:], ANY_SETTINGS} if facts[1:2] == [stamp_of([source])] else set()
 
 
 def is_made_image(target: Path) -> bool:

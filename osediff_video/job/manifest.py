@@ -4,23 +4,20 @@ import json
 import platform
 import re
 from collections.abc import Iterable, Mapping
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from itertools import filterfalse
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from image_core.errors import OutputError
-from image_core.migrations.jobs import former_identity, replaces, without_openvino
+from image_core.migrations.jobs import map_former_digest
 from image_core.options import UpscaleOptions
 from image_core.storage.files import sha256
 from osediff_video.encoding import Encoding
 from osediff_video.job.encoder_pace import encoder_for_device
 from osediff_video.job.preset import bundled_preset
-from osediff_video.migrations.deinterlace import RECORDED
-from osediff_video.migrations.presets import RELEASED_PRESETS
-from osediff_video.migrations.settings import OPTIONS_IN_0_2_0
-from osediff_video.options import VideoOptions, option_specs
-from osediff_video.plan import VideoPlan
+from osediff_video.options import Detected, VideoOptions, option_specs
+from osediff_video.plan import VideoPlan, get_detected
 from osediff_video.shots.overrides import choose_detail_every, is_multi_frame
 from osediff_video.stage import Stage
 
@@ -30,13 +27,6 @@ if TYPE_CHECKING:
 UNDECISIVE = {"notes", "losses", "siting", "source_color", "background"}
 UNDECISIVE |= {spec.name for spec in option_specs() if not spec.recorded}
 """Settings that say what is reported, follow from others, or are recorded as `computation` or with the model."""
-
-BEFORE_IT_EXISTED: dict[str, Any] = {"from_preset": None} | {
-    spec.name: json.loads(json.dumps(spec.before, default=str))
-    for spec in option_specs()
-    if spec.recorded and spec.name not in OPTIONS_IN_0_2_0
-}
-"""Settings added since 0.2.0, each with the value that gives the former behaviour; also new ones of `EncoderPlan`."""
 
 TAKEN_OVER = {"threads", "workload"}
 """Parts of a computation that a resumed job can have as they were."""
@@ -67,13 +57,19 @@ class Manifest:
     each worker, workload; on a CPU only tiles count of it.
     usual: names of the settings that the user left to the program, those of the encoder as "option NAME". A resumed job
     keeps what it began with there, so that a release may choose otherwise.
-    former_model: what releases up to 0.2.0 called the model; not stored.
+    detected: None where it is not known yet.
+    digests: by which the migration recognises the model in stored work; not stored.
     """
 
     settings: dict[str, Any]
     computation: dict[str, Any]
     usual: tuple[str, ...] = ()
-    former_model: str = ""
+    detected: Detected | None = None
+    digests: dict[str, str] = field(default_factory=dict)
+
+    def stored_values(self) -> dict[str, Any]:
+        """Return what both a job and a finished result store of it."""
+        return {"settings": self.settings, "computation": self.computation, "usual": sorted(set(self.usual))}
 
     def changes(self, now: "Manifest", mixed: bool = False, upgraded: bool = False) -> list[str]:
         """Describe what differs in `now`, except what a resumed job takes over.
@@ -89,32 +85,25 @@ class Manifest:
         before, after = flat(self.settings), flat(now.settings)
         changed = []
         for name in sorted((before.keys() | after.keys()) - self.left_to_preset(now) - {"from_preset"}):
-            old, new = before.get(name, value_before(name)), after.get(name)
+            old, new = before.get(name), after.get(name)
             is_left = (name in self.usual or name not in before) and (name in now.usual or name not in after)
-            if name == "option crf" and "option b" in before and after.get("bitrate"):
-                is_left = True  # releases up to 0.4.0 passed both
             if name in DERIVED:
                 is_left = name in now.usual
             if name in FRACTIONS:
                 is_left = is_left or str(old) == str(new)
-            if name == "tv":
-                is_left = name not in before  # `restore` asks for it, and goes on with the work of earlier releases
             if name == "stages" and all(one and one[-1][0] == "Interpolation" for one in (old, new)):
                 is_left = old[:-1] == after[name][:-1]  # a release may replace its weights
             if name == "model":
-                is_same = extract_weights(str(old)) in (extract_weights(str(new)), extract_weights(now.former_model))
-                is_left = is_same or self.has_replaced_weights(now)
+                is_left = extract_weights(str(old)) == extract_weights(str(new))
             if old != new and not is_left:
                 changed.append((name, old, new))
         return changed
 
     def left_to_preset(self, now: "Manifest") -> set[str]:
         """Return the settings that both leave to the same bundled preset, which a release may have changed."""
-        if (present := now.settings.get("from_preset")) is None:
-            return set()
-        released = {"name": present["name"], "settings": RELEASED_PRESETS.get(present["name"])}
-        former = self.settings.get("from_preset", released)
-        if former is None or former["name"] != present["name"] or former["settings"] is None:
+        former = self.settings.get("from_preset")
+        present = now.settings.get("from_preset")
+        if former is None or present is None or former["name"] != present["name"]:
             return set()
         names = former["settings"].keys() | present["settings"].keys()
         return {name for name in names if self.follows(former, name) and now.follows(present, name)}
@@ -125,22 +114,6 @@ class Manifest:
         if name in values and name in preset["settings"]:
             return bool(values[name] == preset["settings"][name])
         return name not in values or name in self.usual
-
-    def as_released(self) -> "Manifest":
-        """Return it with the settings that its preset had before jobs recorded one."""
-        if (present := self.settings.get("from_preset")) is None:
-            return self
-        former = RELEASED_PRESETS.get(present["name"], {})
-        names = {name for name in former.keys() | present["settings"].keys() if self.follows(present, name)}
-        values = flat(self.settings) | {name: former.get(name, value_before(name)) for name in names}
-        options = [[name[7:], value] for name, value in values.items() if name.startswith("option ") and value]
-        settings = {name: values[name] for name in self.settings if name != "options"}
-        return replace(self, settings=settings | {"options": options, "from_preset": None})
-
-    def has_replaced_weights(self, now: "Manifest") -> bool:
-        """Return whether a release has given the bundled model other weights since."""
-        old, new = (str(manifest.settings.get("model")) for manifest in (self, now))
-        return replaces(new, old) and replaces(now.former_model or new, old)
 
     def has_older_kernel(self, now: "Manifest") -> bool:
         """Return whether the kernel was upgraded. In an updated checkout, the package's version may not show it."""
@@ -158,10 +131,7 @@ class Manifest:
         )
 
     def upgrades(self, now: "Manifest") -> list[str]:
-        """Describe which weights or versions differ in `now`, and what that does to the frames."""
-        if self.has_replaced_weights(now):
-            name = now.settings["model"].split(" ")[0]
-            return [f"{name} has new weights: the finished frames are kept, and the rest may look different"]
+        """Describe which versions differ in `now`, and what that does to the frames."""
         versions = differences(self.computation, now.computation, self.computation.keys() - VERSIONS)
         return [f"{version}: frames may differ from the finished ones in the last bit" for version in versions]
 
@@ -179,7 +149,7 @@ class Manifest:
 
     def completed(self, now: "Manifest") -> "Manifest":
         """Return it with what was not recorded yet when it was written."""
-        return replace(self, computation={**now.computation, **self.computation})
+        return replace(self, computation=now.computation | self.computation, detected=self.detected or now.detected)
 
 
 def differences(before: Mapping[str, Any], now: Mapping[str, Any], free: set[str]) -> list[str]:
@@ -203,14 +173,9 @@ def flat(settings: Mapping[str, Any]) -> dict[str, Any]:
     return {name: value for name, value in settings.items() if name != "options"} | options
 
 
-def value_before(name: str) -> Any:
-    """Return what a job did that is older than a setting."""
-    return BEFORE_IT_EXISTED.get(name, DEFAULTS.get(name))
-
-
 def extract_weights(model: str) -> str:
     """Return what tells models apart in `Upscaler.identity`, without their names and the version of an engine."""
-    return re.sub(r"^.*? (?=[0-9a-f]{16} )|(?<=[a-z\d]) \d+(\.\d+)+$", "", without_openvino(model))
+    return re.sub(r"^.*? (?=[0-9a-f]{16} )|(?<=[a-z\d]) \d+(\.\d+)+$", "", model)
 
 
 def build_manifest(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
@@ -224,7 +189,6 @@ def build_manifest(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
                 values[name] = sha256(Path(values[name]))
             except OSError as error:
                 raise OutputError(f"{values[name]}: cannot be read ({error})") from error
-    values["deinterlace"] = RECORDED.get(values["deinterlace"], values["deinterlace"])
     values["fuse"] = is_multi_frame(plan.options, upscaler)  # whatever another machine would choose
     values["detail_every"] = choose_detail_every(plan.options, upscaler)
     values["from_preset"] = bundled_preset(plan.options.from_preset)
@@ -237,12 +201,23 @@ def build_manifest(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
         "threads": upscaler.scheduler.layout_for(*plan.upscaled_size).threads,
         "workload": asdict(upscaler.scheduler.workload_for(*plan.upscaled_size)),
     }
-    usual = [name for name, value in settings.items() if name in DEFAULTS and value == DEFAULTS[name]]
+    usual = list_defaults(settings)
     usual += [name for name in ("fuse", "detail_every") if getattr(plan.options, name) is None]
     usual += list_encoder_defaults(plan.encoding, plan.encoder.options)
     # the source's own colour tags are no choice: read otherwise, they would change the colours in mid-video
     usual += [name for name in DERIVED if name != "color" or plan.encoder.color != plan.info.color]
-    return Manifest(settings, computation, tuple(usual), former_identity(upscaler))
+    return Manifest(settings, computation, tuple(usual), get_detected(plan), map_former_digest(upscaler))
+
+
+def describe_options(options: VideoOptions) -> Manifest:
+    """Return the part of a manifest that is known before the source is opened."""
+    values = asdict(options) | {"from_preset": bundled_preset(options.from_preset)}
+    settings = json.loads(json.dumps(values, default=str))
+    return Manifest(settings, {}, tuple(list_defaults(settings)))
+
+
+def list_defaults(settings: Mapping[str, Any]) -> list[str]:
+    return [name for name, value in settings.items() if name in DEFAULTS and value == DEFAULTS[name]]
 
 
 def stage_record(stage: Stage) -> list[Any]:

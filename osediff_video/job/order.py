@@ -5,8 +5,8 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any, get_args
 
-from image_core.option_spec import specs_of
 from osediff_video.encoding import Encoding
+from osediff_video.migrations.jobs import migrate_order
 from osediff_video.options import Order, VideoOptions
 
 FIELDS = VideoOptions.__dataclass_fields__
@@ -22,10 +22,10 @@ def order_values(order: Order) -> dict[str, Any]:
     return {"source": str(order.source), "scale": order.scale, "encoding": encoding, "options": options}
 
 
-def order_from(values: dict[str, Any], target: Path) -> Order:
+def order_from(stored: dict[str, Any], target: Path) -> Order:
     """Return the order that `order_values` described, for a result. Raises KeyError, TypeError, ValueError."""
-    options = {spec.name: spec.before for spec in specs_of(VideoOptions)} | values["options"]
-    options = {name: value for name, value in options.items() if name in FIELDS}
+    values = migrate_order(stored)
+    options = values["options"]
     for name in FRACTIONS:
         options[name] = None if options[name] is None else Fraction(options[name])
     encoding = Encoding(**values["encoding"])

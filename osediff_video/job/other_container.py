@@ -4,12 +4,12 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from image_core.errors import OseDiffError
-from osediff_video.job.folder import MANIFEST, job_folder
+from image_core.errors import OseDiffError, OutputError
+from osediff_video.job.folder import job_folder
 from osediff_video.job.identity import is_unchanged
 from osediff_video.job.locks import WholeJob
 from osediff_video.job.manifest import Manifest
-from osediff_video.job.record import read_record
+from osediff_video.job.record import MANIFEST, Record, read_record
 from osediff_video.suffixes import CONTAINERS, ending
 
 
@@ -26,9 +26,15 @@ def jobs_of_other_containers(target: Path) -> Iterator[tuple[Path, Path]]:
             yield other, folder
 
 
-def resumable_folder(target: Path) -> Path:
-    """Return the folder of the work that a result goes on with: its own, or what was begun for another container."""
-    return next((folder for _, folder in jobs_of_other_containers(target)), job_folder(target))
+def read_unfinished(target: Path, sources: Sequence[Path] = (), now: Manifest | None = None) -> Record | None:
+    """Return the record of the job that a result may resume: its own, or one that was begun for another container.
+
+    sources, now: as in `read_record`. Raises MediaError.
+    """
+    folder = next((folder for _, folder in jobs_of_other_containers(target)), job_folder(target))
+    with suppress(OutputError):  # of a newer version, which `Job` reports
+        return read_record(folder, sources, now)
+    return None
 
 
 def take_over(target: Path, sources: Sequence[Path], manifest: Manifest, upgraded: bool = True) -> Path | None:
@@ -39,7 +45,7 @@ def take_over(target: Path, sources: Sequence[Path], manifest: Manifest, upgrade
     """
     for other, folder in jobs_of_other_containers(target):
         with suppress(OseDiffError, OSError):  # then it is no work for this result
-            record = read_record(folder / MANIFEST, sources)
+            record = read_record(folder, sources, manifest)
             if record is None or record.manifest.with_bitrate_of(manifest).changes(manifest, upgraded=upgraded):
                 continue
             if not is_unchanged(sources, record.source):

@@ -40,7 +40,7 @@ def claim_folder(folder: Path) -> None:
                 f"{where} holds {path.name}, which this program did not write; move it away or choose another output"
             )
     if not is_new:
-        reset_windows_acl(folder)  # releases up to 0.10.0 made it private, which the result would inherit
+        reset_windows_acl(folder)  # it may be private, which the result would inherit
 
 
 def create_job_folder(folder: Path) -> None:

@@ -5,7 +5,7 @@ from importlib.resources import files
 from typing import Any
 
 UNRECORDED = {"deinterlace", "strict"}
-"""The first is translated by `compat.deinterlace`; the second does not change a result."""
+"""A job stores its own choice for the first; the second does not change a result."""
 
 
 def bundled_preset(name: str | None) -> dict[str, Any] | None:

@@ -1,18 +1,20 @@
-"""Store what a job was begun with, and read what this and earlier releases stored."""
+"""Store what a job was begun with, and read it."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
-from importlib.metadata import version
 from pathlib import Path
+from typing import Any
 
-from image_core.errors import OutputError
-from image_core.storage.sealed import read_sealed, write_sealed
-from osediff_video.job.identity import Identity, files_of, identify
-from osediff_video.job.manifest import ASKED, DEFAULTS, Manifest
-from osediff_video.migrations.first_release import is_same_source, read_manifest
-from osediff_video.migrations.settings import PROGRAMS, guess_defaulted
+from image_core.storage.sealed import write_sealed
+from osediff_video.job.identity import Identity
+from osediff_video.job.manifest import Manifest
+from osediff_video.media.deinterlace import Deinterlacer
+from osediff_video.migrations.jobs import JOB_FORMAT, Migrated, migrate_job
+from osediff_video.migrations.settings import Asked
+from osediff_video.options import Detected
+from osediff_video.types import Crop, Window
 
-JOB_FORMAT = 4
+MANIFEST = "manifest.json"
 
 
 @dataclass(frozen=True)
@@ -22,37 +24,35 @@ class Record:
     source: Identity
     manifest: Manifest
     program: str
-    format: int = JOB_FORMAT
+    migration: Migrated
 
 
-def write_record(path: Path, source: Identity, manifest: Manifest) -> None:
+def write_record(folder: Path, source: Identity, manifest: Manifest, program: str) -> None:
     """Write the record of a job. Raises OSError."""
-    values = {"settings": manifest.settings, "computation": manifest.computation, "usual": ", ".join(manifest.usual)}
-    write_sealed(path, {"format": JOB_FORMAT, "program": version("osediff-video"), "source": asdict(source), **values})
+    values = {"format": JOB_FORMAT, "program": program, "source": asdict(source), **manifest.stored_values()}
+    write_sealed(folder / MANIFEST, values | {"detected": manifest.detected and asdict(manifest.detected)})
 
 
-def read_record(path: Path, sources: Sequence[Path]) -> Record | None:
-    """Return the record of a job; None for a file that is missing or damaged.
+def read_record(folder: Path, sources: Sequence[Path] = (), now: Manifest | None = None) -> Record | None:
+    """Return the record of a job in today's form; None if it is missing or damaged. Nothing is written.
 
-    sources: of the job, which 0.1.0 recognised by other marks. Raises OutputError for the job of a newer version.
+    sources, now: of the run that may resume the job; they fill in what its record lacks.
+    Raises MediaError, or OutputError for the job of a newer version.
     """
-    values = read_sealed(path) or read_manifest(path)
-    if values is None:
-        return None
+    asked = Asked(now.settings, now.digests) if now else Asked()
     try:
-        number, settings = values["format"], values["settings"]
-        if number > JOB_FORMAT:
-            raise OutputError(
-                f"{path}: was written by another version, osediff-video {values['program']}; finish the work with "
-                "that, or use --restart to start over"
-            )
-        known = values["source"]
-        if number == 1:
-            source = identify(sources) if is_same_source(known, sources[0], files_of(sources[:1])) else Identity("", "")
-        else:
-            source = Identity(**known)
-        usual = tuple(values["usual"].split(", ")) if number > 3 else (*guess_defaulted(settings, DEFAULTS), *ASKED)
-        program = values["program"] if number > 3 else PROGRAMS[number]
-        return Record(source, Manifest(settings, values.get("computation", {}), usual), program, number)
+        migration = migrate_job(folder / MANIFEST, sources, asked)
+        if migration is None:
+            return None
+        values = migration.values
+        detected = values["detected"] and parse_detected(values["detected"])
+        manifest = Manifest(values["settings"], values["computation"], tuple(values["usual"]), detected)
+        return Record(Identity(**values["source"]), manifest, values["program"], migration)
     except (KeyError, TypeError, ValueError, AttributeError):
         return None
+
+
+def parse_detected(values: Mapping[str, Any]) -> Detected:
+    deinterlacer = values["deinterlacer"] and Deinterlacer(**values["deinterlacer"])
+    window = values["window"] and Window(**values["window"] | {"margins": Crop(**values["window"]["margins"])})
+    return Detected(deinterlacer, window)

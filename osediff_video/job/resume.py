@@ -4,7 +4,7 @@ import math
 import re
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import asdict, fields, replace
+from dataclasses import fields, replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
@@ -12,20 +12,17 @@ from typing import Any
 from image_core.device.memory import Workload
 from image_core.kernel.choice import NO_KERNEL
 from image_core.kinds import CONTROLS
-from image_core.migrations.jobs import find_former_model
 from image_core.models.choice import is_partner
 from image_core.options import UpscaleOptions
-from image_core.storage.sealed import read_sealed
-from image_core.upscalers.by_name import reload_upscaler
 from image_core.upscalers.clips import ClipUpscaler
 from image_core.upscalers.interface import Upscaler
 from osediff_video.job.begin import find_earlier
 from osediff_video.job.encoder_pace import lift_thread_limit
 from osediff_video.job.finished import Finished
-from osediff_video.job.folder import MANIFEST, Job
+from osediff_video.job.folder import Job
 from osediff_video.job.gaps import repair_earlier_job
-from osediff_video.job.manifest import DEFAULTS, Manifest, value_before
-from osediff_video.job.other_container import resumable_folder
+from osediff_video.job.manifest import DEFAULTS, Manifest
+from osediff_video.job.other_container import read_unfinished
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import VideoPlan, deciding_factor
 from osediff_video.stages.clips import describe_clips
@@ -68,21 +65,21 @@ def report_clips(plan: VideoPlan, model: Upscaler) -> None:
 def predict_workload(plan: VideoPlan, model: Upscaler) -> Workload:
     """Return the workload that a job would have: that of its unfinished work, or what fits now."""
     if not (plan.restart or plan.is_piped or plan.path == PIPE):
-        stored = read_sealed(resumable_folder(plan.target) / MANIFEST)
-        if stored and stored["settings"]["model"] == model.identity:
-            return Workload(**stored["computation"]["workload"])
+        record = read_unfinished(plan.target)
+        if record and record.manifest.settings["model"] == model.identity and "workload" in record.manifest.computation:
+            return Workload(**record.manifest.computation["workload"])
     return model.scheduler.workload_for(*plan.upscaled_size)
 
 
 def with_job_encoder(plan: VideoPlan, manifest: Manifest) -> VideoPlan:
     """Return the plan with the size and the encoder of the job's finished segments."""
-    settings = asdict(plan.encoder) | manifest.settings
+    settings = manifest.settings
     encoder = replace(
         plan.encoder,
         options=tuple((name, value) for name, value in settings["options"]),
         color=ColorTags(**settings["color"]),
         sample_aspect_ratio=Fraction(settings["sample_aspect_ratio"]),
-        bitrate=manifest.settings.get("bitrate"),
+        bitrate=settings["bitrate"],
         **{name: settings[name] for name in ("codec", "pix_fmt", "width", "height")},
     )
     return replace(plan, encoder=encoder, width=encoder.width, height=encoder.height)
@@ -94,10 +91,11 @@ def job_defaults(
     """Return the settings that are at their default or their preset's here, and differed when the job began."""
     found: dict[str, Any] = {}
     for field in fields(options):
-        value = manifest.settings.get(field.name, value_before(field.name))
-        is_left = field.name in manifest.usual or field.name not in manifest.settings
+        if field.name not in manifest.settings:  # it does not decide the result
+            continue
+        value = manifest.settings[field.name]
         present = getattr(options, field.name)
-        has_new_default = is_left and present == field.default and value != DEFAULTS[field.name]
+        has_new_default = field.name in manifest.usual and present == field.default and value != DEFAULTS[field.name]
         if has_new_default or (field.name in of_preset and present != value):
             found[field.name] = Fraction(value) if isinstance(field.default, Fraction) else value
     return found
@@ -134,21 +132,17 @@ def recorded_backend(order: Order) -> dict[str, str]:
 
 
 def read_recorded_model(target: Path, finished: Finished | None) -> dict[str, str]:
-    """Return the model, device, kernel, precision and engine of earlier work for a target; nothing without any.
-
-    The first releases recorded less: then the model is an empty name.
-    """
+    """Return the model, device, kernel, precision and engine of earlier work for a target, as far as it is recorded."""
     if finished is not None:
-        values = {} if isinstance(finished.manifest, str) else asdict(finished.manifest)
-    elif (manifest := resumable_folder(target) / MANIFEST).is_file():
-        values = read_sealed(manifest) or {}
+        manifest = finished.read_manifest()
     else:
+        record = read_unfinished(target)
+        manifest = record.manifest if record else None
+    if manifest is None:
         return {}
-    if not (device := values.get("computation", {}).get("device")):
-        return {"model": ""}
-    model = values["settings"]["model"]
-    kernel = values["computation"].get("kernel", "")
-    return {"model": model.partition(" ")[0], "device": device, "kernel": kernel, **backend_in(model)}
+    model = manifest.settings["model"]
+    machine = {name: value for name, value in manifest.computation.items() if name in ("device", "kernel")}
+    return {"model": model.partition(" ")[0], **machine, **backend_in(model)}
 
 
 def choose_job_model(
@@ -158,13 +152,10 @@ def choose_job_model(
 
     before: what `read_recorded_model` returns, where that work lies on another machine.
     """
-    former = find_former_model(upscaler)
-    if not (upscaler.is_automatic or former):
+    if not upscaler.is_automatic:
         return upscaler
     if before is None:
         before = {} if plan.restart or PIPE in (plan.path, plan.target) else read_recorded_model(plan.target, finished)
-    if former:
-        return reload_upscaler(upscaler, model=former) if before.get("model") == former else upscaler
     return recorded_model(upscaler, before) if before else upscaler.for_factor(deciding_factor(plan))
 
 

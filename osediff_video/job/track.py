@@ -3,13 +3,12 @@
 import shutil
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from functools import partial
 from pathlib import Path
 
 from image_core.errors import OutputError
 from osediff_video.media.writing.constant_rate import at_constant_rate, constant_rate
 from osediff_video.media.writing.headers import share_header
-from osediff_video.media.writing.reencode import PassProgress, encode, reencode
+from osediff_video.media.writing.reencode import PassProgress, reencode
 from osediff_video.media.writing.segment import Segment
 from osediff_video.plan import VideoPlan
 from osediff_video.types import MILLISECOND
@@ -48,23 +47,6 @@ def video_track(
     whole, notes = reencode(segments, folder, plan.encoder, into, progress)
     track, remarks = evenly_timed(plan, [whole], into)
     return track, remarks + notes + [f"{MIXED}: they were encoded again as one"] * is_mixed
-
-
-def rotate_segments(
-    plan: VideoPlan, folder: Path, segments: list[Segment], progress: PassProgress
-) -> tuple[VideoPlan, Path, list[Segment]]:
-    """Encode the frames again, rotated as `plan.upright` says; return that plan, and their folder and segment.
-
-    Raises OutputError or MediaError; the segments stay.
-    """
-    upright = plan.upright
-    assert upright is not None
-    orientation = upright.info.orientation
-    height, width = (plan.width, plan.height) if orientation.transpose else (plan.height, plan.width)
-    encoder = replace(upright.encoder, height=height, width=width)  # the job's size may be rounded otherwise
-    into = create_empty_folder(folder / "result.upright")
-    whole = encode(segments, folder, encoder, into, partial(progress, 1), orientation)
-    return replace(upright, height=height, width=width, encoder=encoder), into, [whole]
 
 
 def create_empty_folder(folder: Path) -> Path:

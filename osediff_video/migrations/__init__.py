@@ -1,4 +1,1 @@
-"""Keep the programs, unfinished jobs and finished results of earlier releases working.
-
-These modules translate stored values and know nothing of jobs. tests/test_walls.py lists who may import them.
-"""
+"""Convert what earlier releases stored of a job to today's form. `jobs.py` is the entry point."""

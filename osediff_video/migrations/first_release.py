@@ -9,6 +9,7 @@ from typing import Any
 from image_core.storage.files import sha256
 from image_core.storage.reading import open_input
 from image_core.storage.sealed import write_sealed
+from osediff_video.sources.folder import list_frames
 
 HASHED_BYTES = 1 << 20
 PROMPTS = "prompts.json"
@@ -29,10 +30,26 @@ def read_manifest(path: Path) -> dict[str, Any] | None:
     return values if values is not None and values.get("format") == 1 else None
 
 
-def is_same_source(before: dict[str, Any], source: Path, files: Sequence[Path]) -> bool:
-    """Return whether a source is the one that 0.1.0 recorded. files: its frames, if it is a folder."""
+def identify_sources(before: dict[str, Any], sources: Sequence[Path]) -> dict[str, str]:
+    """Return today's identity of the sources that 0.1.0 recorded; for others, one that nothing matches."""
+    if not sources or not sources[0].exists() or not is_same_source(before, sources[0]):
+        return {"stamp": "", "sha256": ""}
+    digest = hashlib.sha256()
+    for path in (file for source in sources for file in list_files(source)):
+        with open_input(path) as file:
+            while block := file.read(HASHED_BYTES):
+                digest.update(block)
+    return {"stamp": "", "sha256": digest.hexdigest()}
+
+
+def list_files(source: Path) -> Sequence[Path]:
+    return list_frames(source) if source.is_dir() else [source]
+
+
+def is_same_source(before: dict[str, Any], source: Path) -> bool:
+    """Return whether a source is the one that 0.1.0 recorded."""
     if source.is_dir():
-        frames = [(path.name, path.stat().st_size, path.stat().st_mtime_ns) for path in files]
+        frames = [(path.name, path.stat().st_size, path.stat().st_mtime_ns) for path in list_frames(source)]
         return before["sha256"] == hashlib.sha256(json.dumps(frames).encode()).hexdigest()
     with open_input(source) as file:
         size = file.seek(0, 2)

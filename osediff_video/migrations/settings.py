@@ -1,20 +1,13 @@
-"""Fill in what earlier releases did not record of a job's settings."""
+"""Fill in what earlier releases did not record of the settings of a job or a finished result."""
 
-import hashlib
-import itertools
 import json
-import re
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from typing import Any
 
-from image_core.migrations.jobs import predecessors
-from osediff_video.migrations.deinterlace import FORMER_ANIMATION
-
-PROGRAMS = {1: "0.1.0", 3: "0.2.0"}
-"""The releases that wrote the job formats without a version and without a list of defaulted settings."""
-
-FORMER_DEFAULTS = {"temporal_strength": 0.6}
-"""Defaults that changed while jobs had no such list."""
+from image_core.migrations.jobs import replaces, to_present_names
+from osediff_video.options import option_specs
+from osediff_video.suffixes import FRAME_NAMES
 
 OPTIONS_IN_0_2_0 = frozenset({
     "scale", "prompt", "color_fix", "negative_prompt", "guidance", "strength", "adaptive", "lora_scale", "keep_tones",
@@ -24,64 +17,93 @@ OPTIONS_IN_0_2_0 = frozenset({
 })  # fmt: skip
 """What that release recorded; it never grows. A later option states the former behaviour in its field, as `before`."""
 
-OPTIONS_OF_0_2_0 = {"libx264": {"threads": "8"}}
-"""What that release passed to an encoder unasked, besides the CRF and the encoder's own parameter string."""
+BEFORE_IT_EXISTED: dict[str, Any] = {"from_preset": None} | {
+    spec.name: json.loads(json.dumps(spec.before, default=str))
+    for spec in option_specs()
+    if spec.recorded and spec.name not in OPTIONS_IN_0_2_0
+}
+"""Settings added since 0.2.0, each with the value that gives the former behaviour; also new ones of `EncoderPlan`."""
 
-DTYPES = ("float32", "float16", "bfloat16")
+ADDED_IN_0_2_0 = {"compile": False, "fast": False, "realtime": False, "frames": FRAME_NAMES}
+
+RELEASED_PRESETS: dict[str, dict[str, Any]] = {
+    "animation": {"keep_tones": True, "temporal_strength": 0.4, "option crf": "16"},
+    "archive": {"scale": 2.0, "adaptive": True, "keep_tones": True, "temporal": "off", "option crf": "10"},
+    "dvd": {"scale": 2.0, "keep_tones": True, "temporal_strength": 0.7, "option crf": "17"},
+    "film-scan": {"scale": 2.0, "strength": 0.8, "keep_tones": True, "temporal_strength": 0.3, "option crf": "14"},
+    "phone": {"scale": 2.0, "adaptive": True, "temporal_strength": 0.7, "option crf": "18"},
+    "vhs": {"scale": 2.0, "color_fix": "wavelet", "temporal_strength": 0.8, "option crf": "19"},
+    "web": {"strength": 1.0, "temporal_strength": 0.7, "option crf": "20"},
+}
+"""The bundled presets up to 0.4.0, as `job.preset.bundled_preset` returns them. Later jobs record their preset."""
+
+FORMER_ANIMATION = {"deinterlace": "off", "temporal_strength": 0.4}
+"""Identifies jobs of the preset animation up to 0.3.0, when it did not deinterlace."""
+
+FORMER_DEFAULTS = {"temporal_strength": 0.6, "deinterlace": "on"}
+"""Values that the user need not have chosen up to 0.2.0: a default, and what the presets vhs and dvd said."""
 
 FORMER_CRF = {"libx264": 16, "libx265": 18, "libsvtav1": 20, "libvpx-vp9": 20}
 """The default CRF up to 0.3.0, by codec."""
 
-
-def guess_defaulted(settings: Mapping[str, Any], defaults: Mapping[str, Any]) -> list[str]:
-    """Guess from the values which settings and encoder options the user left at their defaults."""
-    names = [name for name, value in (*defaults.items(), *FORMER_DEFAULTS.items()) if (name, value) in settings.items()]
-    crf = f"{FORMER_CRF.get(settings['codec'], '')}"
-    return names + [f"option {name}" for name, value in settings["options"] if name != "crf" or value == crf]
+CONTROLS_OF_FAST = ("denoise", "deblur", "dehalo", "deblock")
+"""What lite-x2-fast turns off by itself."""
 
 
-def former_fingerprints(
-    settings: Mapping[str, Any],
-    usual: Collection[str],
-    model: str,
-    added: Mapping[str, Any],
-    found: Mapping[str, Any] | None = None,
-) -> set[str]:
-    """Return the hashes by which 0.2.0 recorded a finished result with these settings, by any engine and precision.
+@dataclass(frozen=True)
+class Asked:
+    """Hold what is known of the command that reads a record. It tells which preset and model an old record means.
 
-    usual: the defaulted settings. model: its identity in 0.2.0. found: defaulted settings as the result has them.
-    added: the later settings, each with its former value. Empty where the user asks for a newer option.
+    settings: as in a manifest. digests: the present digest of the model, by the one that early releases recorded.
     """
-    if any(settings.get(name, value) != value and name not in usual for name, value in added.items()):
-        return set()
-    known = {name: value for name, value in settings.items() if name not in added}
-    models = {model, re.sub(r" \S+ \d+(\.\d+)+$", "", model)}
-    models |= {former for name in models for former in predecessors(name)}
-    models |= {other for name in models for other in vary_precision(name)}
-    choices = {name: [known[name], value] for name, value in (found or {}).items() if known[name] != value}
-    choices["model"] = list(models)
-    if known["deinterlace"] in ("found", "auto"):  # the presets for tapes and discs said "on", animation "off"
-        is_animation = known.get("temporal_strength") == FORMER_ANIMATION["temporal_strength"]
-        choices["deinterlace"] = ["auto", "on", *["off"] * is_animation]
-    variants = (known | dict(zip(choices, values, strict=True)) for values in itertools.product(*choices.values()))
-    return {fingerprint(one | {"options": options}) for one in variants for options in former_options(one, usual)}
+
+    settings: Mapping[str, Any] = field(default_factory=dict)
+    digests: Mapping[str, str] = field(default_factory=dict)
 
 
-def vary_precision(model: str) -> Iterator[str]:
-    """Yield a model's identity in each precision; a second type is the autoencoder's. "auto" went by the machine."""
-    for types in (*itertools.permutations(DTYPES, 1), *itertools.permutations(DTYPES, 2)):
-        yield re.sub(r"( b?float\d+)+", " " + " ".join(types), model)
+def migrate_manifest(stored: Mapping[str, Any], asked: Asked) -> tuple[dict[str, Any], list[str]]:
+    """Return the settings, the computation and the list of defaulted settings in today's form, and notes on them."""
+    recorded = stored["settings"]
+    missing = {name: value for name, value in (ADDED_IN_0_2_0 | BEFORE_IT_EXISTED).items() if name not in recorded}
+    settings = recorded | missing
+    settings.pop("detection", None)
+    if settings.get("deinterlace") == "found":
+        settings["deinterlace"] = "auto"
+    if "tv" in missing:  # `restore` asks for it, and resumes jobs that began without it
+        settings["tv"] = asked.settings.get("tv", False)
+    usual = {*stored["usual"], *missing} - {"detection", "tv"}
+    if settings.get("deinterlace") == "auto":
+        usual.add("deinterlace")
+    if "from_preset" in missing:
+        if FORMER_ANIMATION.items() <= recorded.items():
+            usual.add("deinterlace")
+        if (name := (asked.settings.get("from_preset") or {}).get("name")) in RELEASED_PRESETS:
+            settings["from_preset"] = {"name": name, "settings": RELEASED_PRESETS[name]}
+            usual.remove("from_preset")
+
+    computation = dict(stored["computation"])
+    model = recorded.get("model", "")
+    if " openvino" in model:
+        computation.pop("kernel", None)  # so that the default backend takes over
+    if model:
+        settings["model"] = to_present_names(model, asked.digests)
+    notes = []
+    present = asked.settings.get("model", "")
+    # in 0.7.0, the last release without `fidelity`, the name fast stood for another model
+    was_fast = "fidelity" in missing and model.startswith("lite-x2-fast ") and present.startswith("lite-x2-small ")
+    if was_fast:
+        usual.update(CONTROLS_OF_FAST)
+    if replaces(present, settings.get("model", ""), any_digest=was_fast):
+        settings["model"] = present
+        name = present.partition(" ")[0]
+        notes.append(f"{name} has new weights: the finished frames are kept, and the rest may look different")
+    return {"settings": settings, "computation": computation, "usual": sorted(usual)}, notes
 
 
-def former_options(settings: Mapping[str, Any], usual: Collection[str]) -> Iterator[list[list[str]]]:
-    """Yield the encoder options that 0.2.0 may have had for these settings."""
-    codec, present = settings["codec"], dict(settings["options"])
-    asked = {name: value for name, value in present.items() if f"option {name}" not in usual}
-    crf = {"crf": f"{FORMER_CRF[codec]}"} if "option crf" in usual and codec in FORMER_CRF else {}
-    key = f"{codec.removeprefix('lib')}-params"
-    for own in ({}, {key: present.get(key, "asm=avx2")}):
-        yield [list(pair) for pair in sorted((OPTIONS_OF_0_2_0.get(codec, {}) | crf | own | asked).items())]
-
-
-def fingerprint(settings: Mapping[str, Any]) -> str:
-    return hashlib.sha256(json.dumps(settings, sort_keys=True).encode()).hexdigest()
+def guess_usual(settings: Mapping[str, Any]) -> list[str]:
+    """Guess from the values of a job up to 0.2.0 which settings and encoder options the user left at their defaults."""
+    defaults = [(spec.name, json.loads(json.dumps(spec.default, default=str))) for spec in option_specs()]
+    names = [name for name, value in (*defaults, *FORMER_DEFAULTS.items()) if (name, value) in settings.items()]
+    crf = f"{FORMER_CRF.get(settings['codec'], '')}"
+    options = [f"option {name}" for name, value in settings["options"] if name != "crf" or value == crf]
+    return [*names, *options, "codec", "pix_fmt", "frames"]

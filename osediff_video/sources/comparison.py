@@ -14,7 +14,6 @@ import numpy as np
 from image_core.errors import MediaError
 from image_core.images import to_eight_bit
 from osediff_video.images.conversion import convert_picture
-from osediff_video.migrations.deinterlace import FORMER_AUTO
 from osediff_video.options import Layout, VideoOptions
 from osediff_video.sources.background import find_background
 from osediff_video.sources.open import open_source
@@ -23,7 +22,7 @@ from osediff_video.types import MILLISECOND, Bookmark, Faults, Frame, ImageArray
 WIDEST_PX = 3840
 WIPE_S = 4.0
 LINE_PX = 2
-OTHER_RATE, HIGHER_RATE = 0.1, 1.03
+HIGHER_RATE = 1.03
 
 
 def common_size(first: tuple[int, int], second: tuple[int, int], layout: Layout) -> tuple[int, int]:
@@ -64,7 +63,8 @@ def fitted(image: ImageArray, height: int, width: int, deep: bool) -> ImageArray
 class Comparison:
     """Read two sources as one, paired frame by frame, with the times of the second. Ends with the shorter one.
 
-    Where the second has more frames at a higher rate, each is paired with what the first shows at that time.
+    Where the second has more frames at a higher rate, or was not deinterlaced to double rate as the first is, each of
+    its frames is paired with what the first shows at that time.
     slowdown: of the second.
     """
 
@@ -72,9 +72,9 @@ class Comparison:
         self.first, self.second, self.layout, self.slowdown = first, second, layout, slowdown
         a, b = first.info, second.info
         counts = a.frame_count_estimate or 0, b.frame_count_estimate or math.inf  # an image sequence has any rate
-        self.is_interpolated = (
-            b.frame_rate * slowdown > HIGHER_RATE * a.frame_rate and counts[1] > HIGHER_RATE * counts[0]
-        )
+        is_interpolated = b.frame_rate * slowdown > HIGHER_RATE * a.frame_rate and counts[1] > HIGHER_RATE * counts[0]
+        is_single_rate = a.frame_rate == 2 * b.frame_rate * slowdown and counts[0] > HIGHER_RATE * counts[1]
+        self.pairs_by_time = is_interpolated or is_single_rate
         transparent = next((source for source in (first, second) if source.info.alpha), None)
         self.background = None if transparent is None else find_background(transparent)
         height, width = common_size((a.height, a.width), (b.height, b.width), layout)
@@ -102,7 +102,7 @@ class Comparison:
         return min(self.first.last_sign, self.second.last_sign)
 
     def frames(self, skip: int = 0, bookmark: Bookmark | None = None) -> Iterator[Frame]:  # noqa: ARG002 - no need here
-        if self.is_interpolated:
+        if self.pairs_by_time:
             pairs: Iterator[tuple[Frame, Frame]] = islice(self.paired_by_time(), skip, None)
         else:
             pairs = zip(self.first.frames(skip), self.second.frames(skip), strict=False)
@@ -125,16 +125,9 @@ class Comparison:
 
 
 def open_comparison(first: Path, second: Path, layout: Layout, first_part: VideoOptions | None = None) -> Comparison:
-    """Open both sources. first_part: which part of the first video is shown. Raises MediaError.
-
-    Where the second, a result of an earlier release, has no image for each field of the first, neither has the first.
-    """
+    """Open both sources. first_part: which part of the first video is shown. Raises MediaError."""
     if first == second:
         raise MediaError(f"{first}: compared with itself; name two files")
     part, shown = first_part or VideoOptions(), open_source(second, VideoOptions())[0]
     source = open_source(first, part)[0]
-    if part.deinterlace == "auto" and abs(source.info.frame_rate / shown.info.frame_rate - 1) > OTHER_RATE:
-        former = open_source(first, replace(part, deinterlace=FORMER_AUTO))[0]
-        is_interpolated = part.interpolate or shown.info.frame_rate > HIGHER_RATE * former.info.frame_rate
-        source = source if is_interpolated else former
     return Comparison(source, shown, layout, part.slowdown)

@@ -9,6 +9,7 @@ from functools import lru_cache
 from image_core.errors import MediaError
 from image_core.images import to_eight_bit
 from osediff_video.media.reading.bars import Luma, find_bars, sample_frames
+from osediff_video.options import Detected
 from osediff_video.parsing import AUTO_CROP, parse_crop
 from osediff_video.suffixes import PIPE
 from osediff_video.types import Bookmark, Crop, Faults, Frame, Jump, Planes, Remark, Source, VideoInfo, Window
@@ -19,11 +20,11 @@ SAMPLED_IMAGES = 60
 
 
 def choose_window(
-    info: VideoInfo, crop: str | None, images: Source | None = None, is_plain: bool = False
+    info: VideoInfo, crop: str | None, images: Source | None = None, detected: Detected | None = None
 ) -> Window | None:
     """Return the part that is kept, None for all. Raises MediaError.
 
-    images: the source, where it is no video. is_plain: see `find_bars`.
+    images: the source, where it is no video. detected: has the bars that a job began with.
     """
     if crop is None:
         return None
@@ -34,16 +35,20 @@ def choose_window(
             raise MediaError(f"{info.path}: is {info.width}x{info.height}; the crop {crop} reaches beyond it")
     elif info.path == PIPE:
         raise MediaError("--crop auto has to look through a file first; for a pipe, give the part as WxH+X+Y")
+    elif detected and detected.window is None:
+        return None
+    elif detected and detected.window and (detected.window.width, detected.window.height) == (info.width, info.height):
+        return detected.window  # with another size the source was replaced, which the job reports
     elif images:
-        margins = find_bars(sampled_images(images), is_plain)
+        margins = find_bars(sampled_images(images))
     else:
-        margins = detect_bars(info, info.path.stat().st_mtime_ns, False, is_plain)
+        margins = detect_bars(info, info.path.stat().st_mtime_ns, False)
     return None if margins == Crop() else Window(info.width, info.height, margins, crop == AUTO_CROP)
 
 
 @lru_cache(8)  # a preview opens its source several times
-def detect_bars(info: VideoInfo, changed_ns: int, quick: bool, is_plain: bool = False) -> Crop:  # noqa: ARG001 - a key
-    return find_bars(sample_frames(info, quick), is_plain)
+def detect_bars(info: VideoInfo, changed_ns: int, quick: bool) -> Crop:  # noqa: ARG001 - a key
+    return find_bars(sample_frames(info, quick))
 
 
 def sampled_images(source: Source) -> Iterator[Luma]:
@@ -108,7 +113,7 @@ class CroppedSource:
             yield replace(frame, pixels=pixels, original=pixels, alpha=alpha)
 
 
-def cropped_images(source: Source, crop: str | None, is_plain: bool = False) -> Source:
+def cropped_images(source: Source, crop: str | None, detected: Detected | None = None) -> Source:
     """Return a source of images with the crop applied. Raises MediaError."""
-    window = choose_window(source.info, crop, source, is_plain)
+    window = choose_window(source.info, crop, source, detected)
     return source if window is None else CroppedSource(source, window)

@@ -6,7 +6,6 @@ from functools import lru_cache
 
 from osediff_video.media.deinterlace import Deinterlacer
 from osediff_video.media.reading.fields import ENOUGH, Fields, find_fields
-from osediff_video.migrations.deinterlace import ALIASES, FORMER_AUTO
 from osediff_video.options import VideoOptions
 from osediff_video.suffixes import PIPE
 from osediff_video.types import Remark, VideoInfo
@@ -27,11 +26,9 @@ def choose_deinterlacer(
 
     Raises MediaError.
     """
-    option = ALIASES.get(options.deinterlace, options.deinterlace)
-    if option in ("off", "begun whole") or (option in ("auto", FORMER_AUTO) and not may_be_interlaced(info)):
+    option = options.deinterlace
+    if option == "off" or (option == "auto" and not may_be_interlaced(info)):
         return None, []
-    if option == FORMER_AUTO:
-        return (Deinterlacer("frames") if info.interlaced else None), []
     strict = option == "auto" and not info.interlaced
     if sampled is not None and sampled.kinds.keys() <= {"video" if info.interlaced else "whole"}:
         fields = sampled
@@ -39,10 +36,9 @@ def choose_deinterlacer(
         fields = Fields() if info.path == PIPE else detect_fields(info, info.path.stat().st_mtime_ns, strict)
     if option == "auto":
         return as_found(info, fields)
-    if option in ("film", "begun film", "begun matched"):
-        repeats = info.frame_rate > TELECINED_RATE and option != "begun matched"
-        return Deinterlacer("film", fields.first, repeats), []
-    return Deinterlacer("frames" if option == "on" else "fields", fields.first, adapts=option == "begun fields"), []
+    if option == "film":
+        return Deinterlacer("film", fields.first, repeats=info.frame_rate > TELECINED_RATE), []
+    return Deinterlacer("frames" if option == "on" else "fields", fields.first), []
 
 
 @lru_cache(8)  # it takes seconds, and the web UI opens its source after each change
@@ -57,7 +53,7 @@ def may_be_interlaced(info: VideoInfo) -> bool:
 
 def follows_combs(info: VideoInfo, options: VideoOptions) -> bool:
     """Return whether a video that was found progressive is watched for interlaced parts."""
-    return options.deinterlace in ("auto", "begun whole") and may_be_interlaced(info) and info.height >= LEAST_LINES
+    return options.deinterlace == "auto" and may_be_interlaced(info) and info.height >= LEAST_LINES
 
 
 def as_found(info: VideoInfo, fields: Fields) -> tuple[Deinterlacer | None, list[str]]:

@@ -12,7 +12,7 @@ from osediff_video.media.probe import as_coded, probe
 from osediff_video.media.reading.fields import Fields
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.side_data import DOLBY_VISION, find_side_data
-from osediff_video.options import VideoOptions
+from osediff_video.options import Detected, VideoOptions
 from osediff_video.sources.animation import AnimationSource, is_animation
 from osediff_video.sources.aspect import aspect_notes, with_aspect
 from osediff_video.sources.cropping import choose_window, crop_notes, cropped_images, cropped_info
@@ -24,10 +24,13 @@ from osediff_video.types import Remark, Source, VideoInfo
 from osediff_video.types.color import UNSAID
 
 
-def open_source(path: Path, options: VideoOptions, sampled: Fields | None = None) -> tuple[Source, list[str]]:
+def open_source(
+    path: Path, options: VideoOptions, sampled: Fields | None = None, detected: Detected | None = None
+) -> tuple[Source, list[str]]:
     """Open what the user points at; return it with what the user should know of how it is read. Raises MediaError.
 
     sampled: as in `choose_deinterlacer`, for a plan that is only shown. Side data is then left to the job.
+    detected: takes the place of what `deinterlace` and `crop` find when they are "auto".
     """
     refuse_disc(path)
     if is_sequence(path):
@@ -37,10 +40,10 @@ def open_source(path: Path, options: VideoOptions, sampled: Fields | None = None
         )
         whole = replace(source.info, duration_s=float((source.first + len(source.paths)) / options.fps))
         notes = [*source.notes, *without_effect(whole, options, of_images=True)]
-        return with_geometry(source, notes, options)
+        return with_geometry(source, notes, options, detected)
     if is_animation(path):
         animation = AnimationSource(path, options.start_s, options.end_s)
-        return with_geometry(animation, [*without_effect(animation.info, options, of_images=True)], options)
+        return with_geometry(animation, [*without_effect(animation.info, options, of_images=True)], options, detected)
     info = probe(path)
     is_still = is_photo(path) and info.container != "apng"
     if path != PIPE and (is_still or info.container.endswith("_pipe")):  # so FFmpeg calls files of one image
@@ -51,8 +54,11 @@ def open_source(path: Path, options: VideoOptions, sampled: Fields | None = None
     if path != PIPE and (made := find_made(path)):
         notes.append(Remark(f"the file says: {made}"))
     deinterlacer, found = choose_deinterlacer(info, options, sampled)
+    if detected and options.deinterlace == "auto" and detected.deinterlacer != deinterlacer:
+        deinterlacer = detected.deinterlacer
+        found = [Remark("--deinterlace auto: the job keeps the choice that it began with")]
     watched = follows_combs(info, options)
-    window = choose_window(info, options.crop, is_plain=options.detection < 2)
+    window = choose_window(info, options.crop, detected=detected)
     notes += [*found, *crop_notes(window, options.crop), *without_effect(info, options)]
     notes += aspect_notes(info, options.aspect)
     info = cropped_info(with_aspect(info, options.aspect), window)
@@ -82,12 +88,12 @@ def open_source(path: Path, options: VideoOptions, sampled: Fields | None = None
 
 
 def with_geometry(
-    images: FolderSource | AnimationSource, notes: list[str], options: VideoOptions
+    images: FolderSource | AnimationSource, notes: list[str], options: VideoOptions, detected: Detected | None
 ) -> tuple[Source, list[str]]:
     """Return a source of images with the aspect ratio and the crop applied, and the notes on them."""
     notes = [*notes, *aspect_notes(images.info, options.aspect)]
     images.info = with_aspect(images.info, options.aspect)
-    source = cropped_images(images, options.crop, options.detection < 2)
+    source = cropped_images(images, options.crop, detected)
     return source, [*notes, *crop_notes(source.info.window, options.crop)]
 
 

@@ -6,40 +6,29 @@ from dataclasses import asdict, replace
 from typing import TYPE_CHECKING, cast
 
 from image_core.bundle import read_bundle
-from image_core.migrations.jobs import SHIPPED, find_former_model
+from image_core.migrations.jobs import SHIPPED
 from image_core.models.catalogue import EMBEDDED, find_model
 from image_core.models.identity import weights_digest
-from image_core.options import UpscaleOptions, with_defaults
+from image_core.options import UpscaleOptions
 from image_core.upscalers.auto import AutoUpscaler
-from osediff_video.migrations.made_images import former_hashes
 from osediff_video.resolve.presets import read_preset
 
 if TYPE_CHECKING:
     from image_core.upscalers.interface import Upscaler
 
 
-def settings_of(upscaler: "Upscaler", size: str | None, record: bool, preset: str | None = None) -> list[str]:
-    """Return the hash of what the user asked for, and after it those by which releases knew the same.
+def settings_of(upscaler: "Upscaler", size: str | None, record: bool, preset: str | None = None) -> str:
+    """Return the hash of what the user asked for.
 
     Defaults, the settings of a bundled preset and the weights of a bundled model are left out: a release may change
     them. preset: its name.
     """
-    hashes = hash_settings(upscaler.options, bundled_names(upscaler), upscaler.identity, size, record, preset)
-    if former := find_former_model(upscaler):
-        options = with_defaults(upscaler.options, find_model(former).config.defaults)
-        hashes += hash_settings(options, [former], upscaler.identity, size, record, preset)
-    return hashes
-
-
-def hash_settings(
-    settings: UpscaleOptions, names: list[str], identity: str, size: str | None, record: bool, preset: str | None
-) -> list[str]:
     usual = asdict(read_preset(preset).image if preset else UpscaleOptions())
-    options = asdict(replace(settings, batch=None))
+    options = asdict(replace(upscaler.options, batch=None))
     asked = {name: value for name, value in options.items() if value != usual[name]}
-    text = json.dumps([asked, preset, size, record, names[:1] or identity], sort_keys=True)
-    former = former_hashes(asked, preset, size, record, identity, names)
-    return [hashlib.sha256(text.encode()).hexdigest()[:16], *former]
+    model = bundled_names(upscaler)[:1] or upscaler.identity
+    text = json.dumps([asked, preset, size, record, model], sort_keys=True)
+    return hashlib.sha256(text.encode()).hexdigest()[:16]
 
 
 def bundled_names(upscaler: "Upscaler") -> list[str]:

@@ -1,23 +1,26 @@
 """New weights, defaults and presets end no job, and what was finished before them counts."""
 
+import json
 import shutil
 from dataclasses import replace
 from fractions import Fraction
 
 import pytest
+from click.testing import CliRunner
+from PIL import Image
 
+from cli.main import cli
 from image_core.errors import OutputError
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed, write_sealed
-from osediff_video import Encoding, VideoOptions, load_upscaler, missing_segments, read_preset, run
+from osediff_video import Encoding, VideoOptions, missing_segments, read_preset, run
 from osediff_video.farm.planning import plan_job
-from osediff_video.job.finished import record_file
-from osediff_video.job.manifest import BEFORE_IT_EXISTED
-from osediff_video.migrations.presets import RELEASED_PRESETS
-from osediff_video.migrations.settings import fingerprint
+from osediff_video.job.finished import UNKNOWN_SETTINGS, record_file
+from osediff_video.job.identity import stamp_of
+from osediff_video.job.made_images import hash_path, locate_journal
+from osediff_video.migrations.settings import BEFORE_IT_EXISTED, RELEASED_PRESETS
 from osediff_video.options import Order
 from osediff_video.resolve import presets
-from osediff_video.workflow.image_settings import settings_of
 from tests.commands.test_cli import run as command
 from tests.support.media_files import write_video
 from tests.support.plain_resize import PlainResize
@@ -51,7 +54,7 @@ def test_the_result_of_a_released_preset_counts(here, name):
     source, target = here / "in.mkv", here / "out.mkv"
     run.upscale_video(source, target, *as_released(name))
     values = read_sealed(record_file(target))
-    settings = values["manifest"]["settings"] = without_later_settings(values["manifest"]["settings"])
+    values["manifest"]["settings"] = without_later_settings(values["manifest"]["settings"])
     write_sealed(record_file(target), values)
     assert by_preset(source, target, name).already_finished
     with pytest.raises(OutputError, match="other settings"):
@@ -59,14 +62,15 @@ def test_the_result_of_a_released_preset_counts(here, name):
     with pytest.raises(OutputError, match="other settings"):
         by_preset(source, target, "vhs" if name != "vhs" else "dvd")
 
-    options = [["crf", RELEASED_PRESETS[name]["option crf"]], ["threads", "8"]]  # as 0.2.0 recorded it
-    deinterlace = {"dvd": "on", "vhs": "on", "phone": "auto"}.get(name, "off")
+
+def test_a_video_whose_settings_are_only_a_hash_counts_with_a_note(here):
+    words = "upscale", here / "in.mkv", "-o", here / "out.mkv", "--model", "none"
+    command(*words)
+    values = read_sealed(record_file(here / "out.mkv"))
     del values["manifest"]
-    values["settings"] = fingerprint(settings | {"options": options, "deinterlace": deinterlace})
-    write_sealed(record_file(target), values)
-    assert by_preset(source, target, name).already_finished
-    with pytest.raises(OutputError, match="other settings"):
-        by_preset(source, target, name, strength=0.123)
+    write_sealed(record_file(here / "out.mkv"), values | {"settings": "0" * 64})
+    said = command(*words)
+    assert "nothing to do" in said and said.count(UNKNOWN_SETTINGS) == 1
 
 
 @pytest.mark.parametrize("model", ["lite 453ea4038fbf5ea1 float32", "lite-x2 491179fdc1102713 float32"])
@@ -105,8 +109,17 @@ def test_work_outlasts_a_change_of_its_preset(tmp_path, monkeypatch):
     assert seen[0][1].options == old.image and dict(seen[0][0].encoder.options)["crf"] == "20"
 
 
-def test_images_of_a_release_count():
-    upscaler = load_upscaler("auto-crisp", read_preset("dvd").image, device="cpu")
-    assert "cc9f2d755d5618da" in settings_of(upscaler, None, True, "dvd")  # what 0.4.0 wrote for --preset-file dvd
-    other = upscaler.with_options(replace(upscaler.options, strength=0.5))
-    assert not set(settings_of(other, None, True, "dvd")) & set(settings_of(upscaler, None, True, "dvd"))
+def test_an_image_of_a_release_counts_with_a_note_while_its_source_is_unchanged(tmp_path):
+    source = tmp_path / "in.png"
+    target = tmp_path / "out.png"
+    Image.new("RGB", (8, 8)).save(source)
+    Image.new("RGB", (32, 32), "teal").save(target)
+    journal = locate_journal(hash_path(tmp_path))
+    journal.parent.mkdir(parents=True, exist_ok=True)
+    settings = "cc9f2d755d5618da"  # what 0.4.0 wrote for --preset-file dvd
+    journal.write_text(json.dumps([target.name, stamp_of([target]), stamp_of([source]), settings]))
+    words = ["image", str(source), "-o", str(target), "--model", "none"]
+    said = command(*words)
+    assert "nothing to do" in said and said.count(UNKNOWN_SETTINGS) == 1
+    Image.new("RGB", (8, 9)).save(source)
+    assert "another source" in CliRunner().invoke(cli, words).output

@@ -10,6 +10,7 @@ from osediff_video.farm.planning import plan_job
 from osediff_video.job.begin import plan_run
 from osediff_video.options import Order
 from tests.support.plain_resize import PlainResize
+from tests.support.released_jobs import rewrite_job
 
 
 def test_a_message_names_the_preset_and_no_flag_that_was_not_typed(here):
@@ -22,5 +23,6 @@ def test_animation_is_deinterlaced_but_its_older_jobs_go_on_as_they_began(here):
     video = read_preset("animation").video
     assert video.deinterlace == "auto"
     order = Order(here / "in.mkv", here / "out.mkv", 1.0, options=video)
-    plan_job(replace(order, options=replace(video, deinterlace="off")), PlainResize())
+    planned = plan_job(replace(order, options=replace(video, deinterlace="off")), PlainResize())
+    rewrite_job(planned.folder, "0.3.0")
     assert plan_run(order)[0].options.deinterlace == "off"

@@ -10,7 +10,8 @@ from image_core.errors import MediaError
 from osediff_video import VideoOptions, probe, summarize
 from osediff_video.encoding import Encoding
 from osediff_video.media.reading.bars import find_bars
-from osediff_video.types import Crop
+from osediff_video.options import Detected
+from osediff_video.types import Crop, Window
 from tests.media.test_crop import framed, write
 from tests.media.test_fine_patterns import plan_as_released
 from tests.support.media_files import copy, read, write_video
@@ -115,7 +116,8 @@ def test_a_subtitle_on_the_edge_that_no_sample_showed_is_reported(tmp_path, monk
 def test_a_job_of_a_release_keeps_its_crop(tmp_path, kind, before, now):
     images = subtitled(3, [1]) if kind == "subtitle" else [with_data(image, [0]) for image in subtitled(3, [])]
     source = write(tmp_path / "in.mkv", images)
-    plan_as_released(source, tmp_path / "old.mkv", "auto", crop="auto")
+    window = Window(WIDTH, HEIGHT, Crop(top=HEIGHT - 20 - before, bottom=20), of_bars=True)
+    plan_as_released(source, tmp_path / "old.mkv", Detected(None, window), crop="auto")
     for name, height in (("old.mkv", before), ("new.mkv", now)):
         result = copy(source, tmp_path / name, Encoding("ffv1"), crop="auto")
         assert result.verification.ok and len(read(result.target)[0].image) == height

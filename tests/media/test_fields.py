@@ -13,15 +13,18 @@ from PIL import Image, ImageDraw, ImageFont
 
 from cli.main import cli
 from osediff_video.encoding import Encoding
+from osediff_video.job.record import parse_detected
 from osediff_video.media.file_tags import timecode_at
 from osediff_video.media.reading.fields import Fields
-from osediff_video.migrations.deinterlace import FORMER_AUTO
+from osediff_video.migrations.detection import recover_detected
 from osediff_video.options import VideoOptions
+from osediff_video.sources.comparison import open_comparison
 from osediff_video.sources.interlacing import as_found
 from osediff_video.sources.open import open_source
 from osediff_video.types import Bookmark, checksum_of
 from tests.support.media_files import copy, read, read_times, write_video
-from tests.support.woven import NTSC, PAL, as_film, as_video, moments, woven, write_woven
+from tests.support.released_jobs import read_recorded
+from tests.support.woven import NTSC, PAL, WIDTH, as_film, as_video, moments, woven, write_woven
 
 pytestmark = pytest.mark.integration
 
@@ -184,7 +187,17 @@ def test_a_time_code_names_the_same_moment_at_another_rate():
 @pytest.mark.parametrize(("make", "flag"), [(as_video, "tff"), (as_video, None), (as_film, "tff")])
 def test_work_of_the_first_releases_keeps_one_frame_for_each(tmp_path, make, flag):
     source = write_woven(tmp_path / "in.mkv", make(moments(80)), flag=flag)
-    assert len(images_of(source, deinterlace=FORMER_AUTO)[1]) == len(images_of(source, deinterlace="off")[1])
+    stored = recover_detected(read_recorded("0.2.0")["settings"], source)
+    begun, _ = open_source(source, VideoOptions(), detected=parse_detected(stored))
+    assert len(list(begun.frames())) == len(images_of(source, deinterlace="off")[1])
+
+
+def test_a_single_rate_result_is_compared_with_the_same_moments_of_its_source(tmp_path):
+    source = write_woven(tmp_path / "in.mkv", as_video(moments(40)), flag="tff")
+    result = copy(source, tmp_path / "out.mkv", deinterlace="on").target
+    fields = [frame.image for frame in open_source(source, VideoOptions())[0].frames()]
+    shown = [frame.image[:, :WIDTH] for frame in open_comparison(source, result, "side").frames()]
+    assert np.array_equal(shown, fields[::2])
 
 
 @pytest.mark.parametrize("count", [1, 2, 6])

@@ -7,17 +7,17 @@ import cv2
 import numpy as np
 import pytest
 
-from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.encoding import Encoding
 from osediff_video.farm.joining import assemble_job
 from osediff_video.farm.planning import plan_job
 from osediff_video.farm.segment_range import make_range
-from osediff_video.migrations.deinterlace import AS_BEGUN
-from osediff_video.options import Order, VideoOptions
+from osediff_video.media.deinterlace import Deinterlacer
+from osediff_video.options import Detected, Order, VideoOptions
 from osediff_video.sources.open import open_source
 from tests.media.test_fields import images_of
 from tests.support.media_files import copy, write_video
 from tests.support.plain_resize import PlainResize
+from tests.support.released_jobs import rewrite_job
 from tests.support.woven import HEIGHT, WIDTH, as_video, moments
 
 pytestmark = pytest.mark.integration
@@ -113,28 +113,30 @@ def test_combs_in_a_capture_that_repeats_each_frame_are_removed(tmp_path):
     assert not is_untouched(write(tmp_path / "in.mkv", frames, 60))
 
 
-def plan_as_released(source, target, decision, **options):
+def plan_as_released(source, target, detected, **options):
     """Plan a job as 0.5.0 did, whose detection may have decided otherwise than today's."""
-    video = VideoOptions(temporal="off", deinterlace=decision, detection=1, **options)
-    planned = plan_job(Order(source, target, 1, Encoding("ffv1"), video), PlainResize(1))
-    values = read_sealed(path := planned.folder / "manifest.json")
-    del values["settings"]["detection"]
-    write_sealed(path, values)
-    values = read_sealed(path := planned.folder / "survey.json")
-    del values["order"]["options"]["detection"]
-    values["order"]["options"]["deinterlace"] = "auto"
-    write_sealed(path, values)
+    order = Order(source, target, 1, Encoding("ffv1"), VideoOptions(temporal="off", **options), detected=detected)
+    rewrite_job(plan_job(order, PlainResize(1)).folder, "0.5.0")
+
+
+DECISIONS = {
+    "progressive": None,
+    "double rate": Deinterlacer("fields", adapts=True),
+    "inverse telecine": Deinterlacer("film", repeats=True),
+    "field matching": Deinterlacer("film"),
+}
 
 
 @pytest.mark.pairwise
 @pytest.mark.parametrize("is_split", [False, True])
-@pytest.mark.parametrize("decision", AS_BEGUN)
+@pytest.mark.parametrize("decision", DECISIONS)
 @pytest.mark.sample(2)
 def test_a_job_of_a_release_goes_on_with_the_frame_times_that_it_began_with(tmp_path, decision, is_split):
     source, target = write(tmp_path / "in.mkv", slats("sway"), 30), tmp_path / "out.mkv"
-    begun = open_source(source, VideoOptions(deinterlace=decision))[0]
+    detected = Detected(DECISIONS[decision], None)
+    begun = open_source(source, VideoOptions(), detected=detected)[0]
     times = [float(frame.pts * begun.info.time_base) for frame in begun.frames()]
-    plan_as_released(source, target, decision)
+    plan_as_released(source, target, detected)
     if is_split:
         order = Order(source, target, 1, Encoding("ffv1"), VideoOptions(temporal="off"))
         make_range(order, PlainResize(1), range(1))

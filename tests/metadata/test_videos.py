@@ -9,7 +9,6 @@ import pytest
 from PIL import Image
 
 from osediff_video import Encoding, OutputError, VideoOptions, probe, upscale
-from osediff_video.job.manifest import Manifest
 from osediff_video.media.probe import probe as probe_info
 from osediff_video.media.recording import find_recording
 from osediff_video.metadata.boxes import find_box, parse_boxes
@@ -160,12 +159,6 @@ def test_a_result_for_a_tv_has_complete_tags_and_the_same_colours(tmp_path, tags
     rows, columns = result.shape[0] // 4, result.shape[1] // 4
     before = read(source)[0].image[30::60, 40::80]
     assert np.abs(result[rows :: 2 * rows, columns :: 2 * columns].astype(int) - before).max() <= 3
-
-
-def test_only_work_of_releases_without_the_option_counts_for_a_tv():
-    now = Manifest({"tv": True, "color": "BT.709"}, {}, usual=("color",))
-    assert not Manifest({"color": "BT.601"}, {}).changes(now)
-    assert Manifest({"tv": False, "color": "BT.601"}, {}).changes(now) == ["tv was False, is True"]
 
 
 @pytest.mark.integration

@@ -167,7 +167,7 @@ def test_jobs_of_earlier_releases_keep_their_size(tmp_path, monkeypatch):
     as_of_0_5_0(tmp_path / "out.mkv.osediff" / "manifest.json")
     result = upscale_video(source, target, PlainResize(), Encoding("ffv1"), video)
     assert result.resumed == 24 and result.verification.ok and probe(target).display_aspect == Fraction(3, 2)
-    assert "aspect" not in read_sealed(record_file(target))["manifest"]["settings"]
+    assert read_sealed(record_file(target))["manifest"]["settings"]["aspect"] is None
     assert upscale_video(source, target, PlainResize(), Encoding("ffv1"), video).already_finished
     upscale_video(source, target, PlainResize(), Encoding("ffv1"), video, overwrite=True)
     assert probe(target).display_aspect == Fraction(4, 3)

@@ -17,7 +17,7 @@ RELEASES = Path(__file__).parents[1] / "releases"
 
 
 @pytest.mark.parametrize("name", ARGUMENTS)
-@pytest.mark.parametrize("release", ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"])
+@pytest.mark.parametrize("release", [f"0.{minor}.0" for minor in range(3, 12)])
 @pytest.mark.sample(7)
 def test_a_default_job_resumes(release, name, tmp_path, monkeypatch):
     folder = Path(shutil.copytree(RELEASES / release, tmp_path / "jobs"))
@@ -31,8 +31,9 @@ def test_a_default_job_resumes(release, name, tmp_path, monkeypatch):
     assert run(folder, name).already_finished
 
 
-def test_a_tv_job_of_0_10_0_resumes_within_its_level(tmp_path):
-    folder = Path(shutil.copytree(RELEASES / "0.10.0", tmp_path / "jobs"))
+@pytest.mark.parametrize("release", ["0.10.0", "0.11.0"])
+def test_a_tv_job_resumes_within_its_level(release, tmp_path):
+    folder = Path(shutil.copytree(RELEASES / release, tmp_path / "jobs"))
     result = write_tv_job.run(folder)
     assert (result.frames, result.resumed) == (60, 24)
     assert result.verification.ok

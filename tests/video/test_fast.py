@@ -8,7 +8,7 @@ from image_core.errors import OutputError
 from image_core.models.catalogue import find_model
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale, upscale_frames
 from osediff_video.stages.deinterlace import uses_network
-from osediff_video.workflow.image_settings import settings_of
+from tests.support.released_jobs import rewrite_job
 from tests.support.tiny_compact import pan
 from tests.video.test_interpolation import clip
 
@@ -46,9 +46,10 @@ def test_work_that_the_name_began_as_lite_x2_fast_still_counts(tmp_path):
     lossless = Encoding("ffv1")
     with pytest.raises(KeyboardInterrupt):
         upscale(source, model="lite-x2-fast", encoding=lossless, progress=stop)
-    assert upscale(source, model="fast", encoding=lossless).resumed == 24
+    with pytest.raises(OutputError, match="other settings"):
+        upscale(source, model="fast", encoding=lossless)
+    rewrite_job(next(tmp_path.glob("*.osediff")), "0.7.0")
+    said = []
+    assert upscale(source, model="fast", encoding=lossless, report=said.append).resumed == 24
+    assert any("has new weights" in line for line in said)
     assert upscale(source, model="fast", encoding=lossless).already_finished
-    with pytest.raises(OutputError, match="--overwrite"):
-        upscale(source, model="lite-x2-small", encoding=lossless)
-    former, present = (settings_of(load_upscaler(name), None, True) for name in ("lite-x2-fast", "fast"))
-    assert former[0] in present[1:]

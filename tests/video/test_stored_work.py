@@ -18,17 +18,17 @@ from osediff_video import missing_segments, upscale
 from osediff_video.encoding import Encoding
 from osediff_video.farm.planning import plan_job
 from osediff_video.job import manifest
-from osediff_video.job.finished import record_file
-from osediff_video.job.identity import stamp_of
+from osediff_video.job.finished import UNKNOWN_SETTINGS, record_file
 from osediff_video.job.order import order_from, order_values
+from osediff_video.job.record import read_record
 from osediff_video.job.resume import resumed_backend
 from osediff_video.media.writing.encoder import EncoderPlan
-from osediff_video.migrations.deinterlace import FORMER_AUTO
-from osediff_video.migrations.settings import fingerprint, former_fingerprints
+from osediff_video.migrations.settings import BEFORE_IT_EXISTED
 from osediff_video.options import Order, VideoOptions
 from osediff_video.run import build_pipeline, upscale_video
 from tests.support.media_files import read, write_video
 from tests.support.plain_resize import PlainResize
+from tests.support.released_jobs import read_files, read_recorded, rewrite_job
 from tests.support.woven import as_video, moments, write_woven
 
 pytestmark = pytest.mark.integration
@@ -58,7 +58,7 @@ def go_on(folder, model=None, encoding=LOSSLESS, **options):
     )
 
 
-@pytest.mark.parametrize(("release", "strength"), [("0.1.0", 0.6), *((f"0.{minor}.0", 0.7) for minor in range(2, 11))])
+@pytest.mark.parametrize(("release", "strength"), [("0.1.0", 0.6), *((f"0.{minor}.0", 0.7) for minor in range(2, 12))])
 @pytest.mark.sample(5)
 def test_unfinished_work_of_a_release_goes_on_as_it_was_begun(work, release, strength):
     folder = work(release)
@@ -85,6 +85,23 @@ def test_other_settings_are_refused_and_the_work_stays_readable_for_its_release(
         go_on(folder, other)
     path.write_bytes(before["manifest.json"])
     assert before == {path.name: path.read_bytes() for path in path.parent.iterdir() if path.name != "lock"}
+
+
+def test_a_job_is_converted_only_once_it_is_accepted(work):
+    def stop(_):
+        raise KeyboardInterrupt
+
+    folder = work("0.11.0")
+    job = folder / "out.mkv.osediff"
+    before = read_files(job)
+    with pytest.raises(OutputError, match="temporal was pixel, is off"):
+        go_on(folder, temporal="off")
+    assert read_files(job) == before
+    with pytest.raises(KeyboardInterrupt):
+        upscale_video(folder / "in.mkv", folder / "out.mkv", PlainResize(), LOSSLESS, progress=stop)
+    record = read_record(job)
+    assert not record.migration.is_changed and record.program == "0.11.0" and record.manifest.detected
+    assert go_on(folder).resumed == 48
 
 
 @pytest.mark.parametrize("case", ["replaced", "was lite-cascade", "was lite-faithful", "is the user's"])
@@ -122,7 +139,7 @@ def test_a_job_goes_on_with_the_defaults_that_it_was_begun_with(work, monkeypatc
     values["settings"]["temporal_strength"] = 0.5
     values |= {"format": 4, "program": "0.3.0", "usual": "temporal_strength, codec, pix_fmt, frames, seed"}
     write_sealed(path, values)
-    monkeypatch.setitem(manifest.BEFORE_IT_EXISTED, "draws", 3)
+    monkeypatch.setitem(BEFORE_IT_EXISTED, "draws", 3)
     seen = []
     monkeypatch.setattr(
         missing_segments, "build_pipeline", lambda *given: seen.append(given[0].options) or build_pipeline(*given)
@@ -157,36 +174,22 @@ def test_every_setting_younger_than_0_2_0_says_what_was_done_before():
     known = read_sealed(RELEASES / "0.2.0" / "out.mkv.osediff" / "manifest.json")["settings"].keys()
     kinds = (UpscaleOptions, VideoOptions, EncoderPlan)
     now = {field.name for kind in kinds for field in dataclasses.fields(kind)} - manifest.UNDECISIVE
-    assert now - known == set(manifest.BEFORE_IT_EXISTED)
+    assert now - known == set(BEFORE_IT_EXISTED)
 
 
-def test_a_finished_result_of_0_2_0_counts(work):
+def test_a_finished_result_of_0_2_0_counts_with_a_note_while_its_source_is_unchanged(work):
     folder = work("0.2.0")
-    settings = read_sealed(folder / "out.mkv.osediff" / "manifest.json")["settings"]
     go_on(folder)
-    target = folder / "out.mkv"
-    path = record_file(target)
+    assert go_on(folder).notes == ()
+    path = record_file(folder / "out.mkv")
     values = read_sealed(path)
-    assert values.pop("manifest")["settings"] == settings and values["stamp"] == stamp_of([target])
-    write_sealed(path, values | {"settings": fingerprint(settings)})
-    assert go_on(folder).already_finished
-    with pytest.raises(OutputError, match="other settings"):
-        go_on(folder, temporal="off")
-
-
-@pytest.mark.parametrize("precision", ["bfloat16", "float16", "float32 bfloat16"])
-def test_a_finished_result_of_0_2_0_counts_in_any_precision(precision):
-    settings = {"model": f"mine 0123456789abcdef {precision}", "deinterlace": "off", "codec": "ffv1", "options": []}
-    assert fingerprint(settings) in former_fingerprints(settings, (), "mine 0123456789abcdef float32", {})
-    assert fingerprint(settings) not in former_fingerprints(settings, (), "mine fedcba9876543210 float32", {})
-
-
-def test_a_younger_option_that_is_asked_for_is_not_finished_by_0_2_0():
-    """Left to the program it is: the result is there, and as good as it was."""
-    for asked, usual, counts in ((True, ("fuse",), True), (True, (), False), (False, (), True)):
-        settings = {"fuse": asked, "deinterlace": "found", "codec": "ffv1", "options": []}
-        found = former_fingerprints(settings, usual, "", manifest.BEFORE_IT_EXISTED)
-        assert bool(found) == counts
+    del values["manifest"], values["signature"]
+    write_sealed(path, values | {"settings": "0" * 64})  # a hash was all that it recorded
+    result = go_on(folder, temporal="off")
+    assert result.already_finished and result.notes == (UNKNOWN_SETTINGS,)
+    write_video(folder / "in.mkv", [0, 512])
+    with pytest.raises(OutputError, match="another source"):
+        go_on(folder)
 
 
 @pytest.mark.parametrize("release", ["0.1.0", "0.2.0"])
@@ -202,25 +205,29 @@ def test_a_tape_goes_on_as_its_preset_deinterlaced_it(work, release):
     assert (result.frames, result.resumed) == (60, 48) and result.verification.ok
 
 
-@pytest.mark.parametrize(
-    ("record", "place"),
-    [(3, "out.mp4"), (4, "out.mkv")],  # it could not be joined there; 0.1.0's is recorded anew when it first goes on
-)
+@pytest.mark.parametrize("place", ["out.mp4", "out.mkv"])  # it could not be joined as the first
 @pytest.mark.sample(1)
-def test_an_interlaced_video_goes_on_with_one_image_for_each_frame(tmp_path, place, record):
+def test_an_interlaced_video_goes_on_with_one_image_for_each_frame(tmp_path, place):
     """As releases up to 0.2.0 made them; the same command makes one for each field where nothing was begun."""
     source, target = write_woven(tmp_path / "in.mkv", as_video(moments(60)), flag="tff"), tmp_path / "out.mkv"
-    options = VideoOptions(deinterlace=FORMER_AUTO)
-    plan_job(Order(source, target, 1, LOSSLESS, options), PlainResize())
+    plan_job(Order(source, target, 1, LOSSLESS, VideoOptions(deinterlace="on")), PlainResize())
     path = tmp_path / "out.mkv.osediff" / "manifest.json"
+    rewrite_job(path.parent, "0.2.0")
     values = read_sealed(path)
-    assert values["settings"]["deinterlace"] == "auto"
-    write_sealed(path, values | {"format": record})
+    values["settings"]["deinterlace"] = "auto"
+    write_sealed(path, values)
     path.parent.rename(tmp_path / f"{place}.osediff")
     assert upscale_video(source, target, PlainResize(), LOSSLESS).frames == 30
     assert not (tmp_path / f"{place}.osediff").exists()
     assert upscale_video(source, target, PlainResize(), LOSSLESS).already_finished
     assert upscale_video(source, target, PlainResize(), LOSSLESS, restart=True, overwrite=True).frames == 60
+
+
+def test_what_a_job_detected_is_not_applied_to_another_source(tmp_path):
+    woven = write_woven(tmp_path / "woven.mkv", as_video(moments(60)), flag="tff")
+    plan_job(Order(woven, tmp_path / "out.mp4", 1), PlainResize())
+    progressive = write_woven(tmp_path / "in.mkv", moments(10))
+    assert upscale_video(progressive, tmp_path / "out.mkv", PlainResize(), LOSSLESS).frames == 10
 
 
 def test_an_order_is_stored_as_0_2_0_stored_it():
@@ -248,7 +255,9 @@ def test_a_model_is_known_by_its_weights_and_not_by_its_card():
 
 def test_the_engine_of_numbered_frames_is_found_too(tmp_path):
     (tmp_path / "out.osediff").mkdir()
-    began = {"settings": {"model": "lite 0123456789abcdef float32"}, "computation": {"device": "cpu"}}
+    began = read_recorded("0.2.0")
+    del began["seal"]
+    began["settings"]["model"] = "lite 0123456789abcdef float32"
     write_sealed(tmp_path / "out.osediff" / "manifest.json", began)
     model = PlainResize()
     model.identity = "lite 0123456789abcdef float32 kernel 2.0"

@@ -7,7 +7,8 @@ from typing import NamedTuple
 
 from image_core.upscalers.interface import Upscaler
 from osediff_video.job.edits import Origin, keep_edits, must_keep, recognise_image, recognise_video
-from osediff_video.job.made_images import find_made_image, record_image
+from osediff_video.job.finished import UNKNOWN_SETTINGS
+from osediff_video.job.made_images import ANY_SETTINGS, find_made_image, record_image
 from osediff_video.suffixes import PIPE
 from osediff_video.target import name_edited
 from osediff_video.workflow.batch.task import MADE_EARLIER, Outcome, State, Task
@@ -18,13 +19,14 @@ class Earlier(NamedTuple):
     """Describe an existing result.
 
     state: what the task is unless it overwrites; a finished one stays so. reason: continues "The file ...".
-    is_edited: it will be moved aside.
+    is_edited: it will be moved aside. notes: on a finished one.
     """
 
     target: Path
     state: State
     reason: str = ""
     is_edited: bool = False
+    notes: tuple[str, ...] = ()
 
 
 class Records:
@@ -64,8 +66,10 @@ class UserRecords(Records):
         if task.overwrite or not (task.is_image and target.is_file()):
             return super().find(task, load)
         if (recorded := find_made_image(task.source, target)) is not None:
-            if recorded & set(hash_settings(task, load())):
+            if hash_settings(task, load()) in recorded:
                 return Earlier(target, MADE_EARLIER)
+            if ANY_SETTINGS in recorded:
+                return Earlier(target, MADE_EARLIER, notes=(UNKNOWN_SETTINGS,))
             return Earlier(target, "failed", "already exists, made of another source or with other settings")
         if self.trusts_dates and target.stat().st_mtime >= task.source.stat().st_mtime:
             return Earlier(target, MADE_EARLIER)
@@ -74,10 +78,10 @@ class UserRecords(Records):
     def add(self, outcome: Outcome, written: Path, load: Callable[[], Upscaler]) -> None:
         task = outcome.task
         if task.is_image:
-            record_image(task.target, written, task.source, hash_settings(task, load())[0])
+            record_image(task.target, written, task.source, hash_settings(task, load()))
 
 
-def hash_settings(task: Task, model: Upscaler) -> list[str]:
+def hash_settings(task: Task, model: Upscaler) -> str:
     return settings_of(model, task.video.size, task.video.record, task.video.from_preset)
 
 

@@ -141,7 +141,7 @@ class Runner:
             if (checked := self.check(task)).state == "planned":
                 selected.append(checked.task)
             else:
-                self.listener.show_outcome(checked)
+                self._show(checked)
         return selected
 
     def plan_all(self, tasks: Iterable[Task]) -> None:
@@ -169,6 +169,12 @@ class Runner:
     def _report(self, outcome: Outcome) -> None:
         if self.models.error and outcome.error is self.models.error:  # every other file would fail too
             raise self.models.error
+        self._show(outcome)
+
+    def _show(self, outcome: Outcome) -> None:
+        if outcome.state == MADE_EARLIER:  # a listener prints only the notes of new results
+            for note in outcome.result.notes if outcome.result else outcome.notes:
+                self.listener.show_message(f"note: {outcome.task.target}: {note}")
         self.listener.show_outcome(outcome)
 
     def _check(self, task: Task) -> Outcome:
@@ -183,7 +189,7 @@ class Runner:
             return Outcome(task, "planned")
         task = replace(task, target=earlier.target)
         if earlier.state == MADE_EARLIER:
-            return Outcome(task, MADE_EARLIER, earlier.reason)
+            return Outcome(task, MADE_EARLIER, earlier.reason, notes=earlier.notes)
         if not task.overwrite:
             reason = f"{task.target}: {earlier.reason}" if earlier.state == "failed" else earlier.reason
             return Outcome(task, earlier.state, reason, is_blocked=True)

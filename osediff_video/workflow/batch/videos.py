@@ -103,7 +103,6 @@ class VideoWork:
 
 def describe_plan(task: Task, plan: VideoPlan, upscaler: Upscaler | None = None) -> Outcome:
     """Return a task as planned, with the model that an upscaler takes for it."""
-    plan = plan.upright or plan
     model = resume.choose_job_model(plan, upscaler).name if upscaler else ""
     source_size = plan.info.height, plan.info.width
     size = plan.height, plan.width

@@ -65,7 +65,7 @@ def read_frames(task: Task, about_s: float) -> tuple[ImageArray, ImageArray]:
     number = math.floor(about_s / video.slowdown * rate)  # a whole frame: the result may have one for each field
     source_s = max(Fraction(0), (skipped + number - LEAD) / rate)
     result_s = max(Fraction(0), (number - LEAD) / rate * Fraction(video.slowdown))
-    cropped = VideoOptions(crop=video.crop, aspect=video.aspect, detection=video.detection)
+    cropped = VideoOptions(crop=video.crop, aspect=video.aspect)
     before = read_video_frame(task.source, source_s, cropped)
     after = read_video_frame(task.target, result_s, plain)
     if video.stabilize:

@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import Any
 
 from image_core.images import to_eight_bit
-from osediff_video.job.begin import read_unfinished
 from osediff_video.job.identity import stamp_of
+from osediff_video.job.other_container import read_unfinished
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.fields import Fields
 from osediff_video.output_format import square_size
@@ -59,8 +59,8 @@ def choose_for_video(source: Path, target: Path, asked: Settings, restart: bool 
 
     preset = choose_preset(opened.info, verdict, is_interlaced)
     repairs = choose_repairs(stored, verdict)
-    if begun := None if restart else read_unfinished(target).get("settings"):
-        kept = recall_choices(begun)
+    if not restart and (begun := read_unfinished(target)):
+        kept = recall_choices(begun.manifest.settings)
         if settings.complete(*kept).video != settings.complete(repairs, preset).video:
             notes.append("it goes on with the repairs that it was started with; --restart chooses them anew")
             repairs, preset = kept
@@ -86,10 +86,10 @@ def choose_repairs(info: VideoInfo, verdict: Verdict) -> dict[str, Any]:
 
 def recall_choices(begun: Mapping[str, Any]) -> tuple[dict[str, Any], str | None]:
     """Return the repairs and the preset in the settings of a job."""
-    repairs: dict[str, Any] = {name: bool(begun.get(name)) for name in REPAIRS}
-    if begun.get("chroma_shift") == AUTO_SHIFT:
+    repairs: dict[str, Any] = {name: begun[name] for name in REPAIRS}
+    if begun["chroma_shift"] == AUTO_SHIFT:
         repairs["chroma_shift"] = AUTO_SHIFT
-    preset = (begun.get("from_preset") or {}).get("name")
+    preset = (begun["from_preset"] or {}).get("name")
     return repairs, preset if preset in KINDS else None
 
 
