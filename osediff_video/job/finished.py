@@ -18,7 +18,7 @@ from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.job.attributes import attach_record, read_attached
 from osediff_video.job.identity import Identity, compute_signature, is_unchanged, stamp_of
 from osediff_video.job.manifest import Manifest, extract_weights
-from osediff_video.migrations.settings import Asked, migrate_manifest
+from osediff_video.migrations.settings import migrate_manifest
 from osediff_video.plan import VideoPlan
 from osediff_video.suffixes import HOLD_ROTATION
 
@@ -56,7 +56,8 @@ class Finished:
         """Return the manifest in today's form. now: as in `read_record`."""
         if self.manifest is None:
             return None
-        values, _ = migrate_manifest(self.manifest, Asked(now.settings, now.digests) if now else Asked())
+        now = now or Manifest({}, {})
+        values, _ = migrate_manifest(self.manifest, now.settings, now.digests)
         return Manifest(values["settings"], values["computation"], tuple(values["usual"]))
 
     def is_of(self, plan: VideoPlan, manifest: Manifest) -> bool:

@@ -183,8 +183,9 @@ class Job:
             return  # `assemble` refuses it
         if migrate_files(self.folder, record.migration, is_shared=self.indices is not None):
             self.segments = self._load()
+        is_migrated = record.migration.values != record.migration.stored
         # `assemble` reads the bitrate from there
-        if record.migration.is_changed or record.manifest is not stored or is_repaired:
+        if is_migrated or record.manifest is not stored or is_repaired:
             write_record(self.folder, record.source, self.manifest, record.program)
 
     def _check_settings(self, record: Record, wanted: Manifest) -> None:

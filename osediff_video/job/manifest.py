@@ -92,7 +92,7 @@ class Manifest:
             if name in FRACTIONS:
                 is_left = is_left or str(old) == str(new)
             if name == "stages" and all(one and one[-1][0] == "Interpolation" for one in (old, new)):
-                is_left = old[:-1] == after[name][:-1]  # a release may replace its weights
+                is_left = before[name][:-1] == after[name][:-1]  # a release may replace its weights
             if name == "model":
                 is_left = extract_weights(str(old)) == extract_weights(str(new))
             if old != new and not is_left:

@@ -6,11 +6,10 @@ from pathlib import Path
 from typing import Any
 
 from image_core.storage.sealed import write_sealed
-from osediff_video.job.identity import Identity
+from osediff_video.job.identity import Identity, identify
 from osediff_video.job.manifest import Manifest
 from osediff_video.media.deinterlace import Deinterlacer
 from osediff_video.migrations.jobs import JOB_FORMAT, Migrated, migrate_job
-from osediff_video.migrations.settings import Asked
 from osediff_video.options import Detected
 from osediff_video.types import Crop, Window
 
@@ -39,9 +38,9 @@ def read_record(folder: Path, sources: Sequence[Path] = (), now: Manifest | None
     sources, now: of the run that may resume the job; they fill in what its record lacks.
     Raises MediaError, or OutputError for the job of a newer version.
     """
-    asked = Asked(now.settings, now.digests) if now else Asked()
+    now = now or Manifest({}, {})
     try:
-        migration = migrate_job(folder / MANIFEST, sources, asked)
+        migration = migrate_job(folder / MANIFEST, sources, identify, now.settings, now.digests)
         if migration is None:
             return None
         values = migration.values

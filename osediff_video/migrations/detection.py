@@ -29,8 +29,9 @@ def recover_detected(settings: Mapping[str, Any], source: Path) -> dict[str, Any
         deinterlacer = recover_deinterlacer(settings, probe(source))
     window = None
     if settings.get("crop") == AUTO_CROP:
-        part = {name: settings[name] and Fraction(settings[name]) for name in ("start_s", "end_s", "fps")}
-        options = VideoOptions(deinterlace="off", allow_damaged=True, size=settings["size"], **part)
+        part = {name: settings[name] for name in ("size", "start_s", "end_s", "fps")}
+        part |= {name: Fraction(part[name]) for name in ("start_s", "end_s", "fps") if part[name] is not None}
+        options = VideoOptions(deinterlace="off", allow_damaged=True, **part)
         changed_ns = source.stat().st_mtime_ns if source.exists() else 0  # it may be a pattern of frames
         window = recover_window(source, changed_ns, options)
     return asdict(Detected(deinterlacer, window))

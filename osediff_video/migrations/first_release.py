@@ -2,7 +2,6 @@
 
 import hashlib
 import json
-from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -28,22 +27,6 @@ def read_manifest(path: Path) -> dict[str, Any] | None:
     """Return the values of a manifest of 0.1.0; None for any other."""
     values = read_plain(path)
     return values if values is not None and values.get("format") == 1 else None
-
-
-def identify_sources(before: dict[str, Any], sources: Sequence[Path]) -> dict[str, str]:
-    """Return today's identity of the sources that 0.1.0 recorded; for others, one that nothing matches."""
-    if not sources or not sources[0].exists() or not is_same_source(before, sources[0]):
-        return {"stamp": "", "sha256": ""}
-    digest = hashlib.sha256()
-    for path in (file for source in sources for file in list_files(source)):
-        with open_input(path) as file:
-            while block := file.read(HASHED_BYTES):
-                digest.update(block)
-    return {"stamp": "", "sha256": digest.hexdigest()}
-
-
-def list_files(source: Path) -> Sequence[Path]:
-    return list_frames(source) if source.is_dir() else [source]
 
 
 def is_same_source(before: dict[str, Any], source: Path) -> bool:

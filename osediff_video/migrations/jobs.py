@@ -1,7 +1,7 @@
 """Convert the record, the files and the order of a stored job to today's form."""
 
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
@@ -11,7 +11,7 @@ from image_core.storage.sealed import read_sealed
 from osediff_video.migrations import first_release
 from osediff_video.migrations.detection import recover_detected
 from osediff_video.migrations.rotation import find_unrotated, rotate_segments, rotate_settings
-from osediff_video.migrations.settings import Asked, guess_usual, migrate_manifest
+from osediff_video.migrations.settings import guess_usual, migrate_manifest
 from osediff_video.types import VideoInfo
 from osediff_video.video_options import VideoOptions
 
@@ -37,15 +37,18 @@ class Migrated:
     notes: list[str]
     unrotated: VideoInfo | None
 
-    @property
-    def is_changed(self) -> bool:
-        return self.values != self.stored
 
-
-def migrate_job(path: Path, sources: Sequence[Path], asked: Asked) -> Migrated | None:
+def migrate_job(
+    path: Path,
+    sources: Sequence[Path],
+    identify: Callable[[Sequence[Path]], Any],
+    asked: Mapping[str, Any],
+    digests: Mapping[str, str],
+) -> Migrated | None:
     """Read a job's record, and return it in today's form; None if it is missing or damaged. Nothing is written.
 
     sources: without them, what early releases did not record about them stays unknown.
+    identify: returns their `Identity`. asked, digests: as in `migrate_manifest`.
     Raises MediaError, OutputError for the job of a newer version, and KeyError or TypeError for a malformed record.
     """
     stored = read_sealed(path) or first_release.read_manifest(path)
@@ -57,9 +60,10 @@ def migrate_job(path: Path, sources: Sequence[Path], asked: Asked) -> Migrated |
             f"{path}: was written by another version, osediff-video {stored['program']}; finish the work with that, "
             "or use --restart to start over"
         )
-    values = {"computation": {}, "detected": None} | stored | {"format": JOB_FORMAT}
+    values: dict[str, Any] = {"computation": {}, "detected": None} | stored | {"format": JOB_FORMAT}
     if number == 1:
-        values["source"] = first_release.identify_sources(stored["source"], sources)
+        is_same = sources and sources[0].exists() and first_release.is_same_source(stored["source"], sources[0])
+        values["source"] = asdict(identify(sources)) if is_same else {"stamp": "", "sha256": ""}
     if number < 4:
         values["program"] = PROGRAMS[number]
         values["usual"] = guess_usual(stored["settings"])
@@ -69,7 +73,7 @@ def migrate_job(path: Path, sources: Sequence[Path], asked: Asked) -> Migrated |
     if number < 5 and sources:
         values["detected"] = recover_detected(stored["settings"], sources[0])
         unrotated = find_unrotated(stored["settings"], sources[0], target=path.parent.with_suffix(""))
-    manifest, notes = migrate_manifest(values, asked)
+    manifest, notes = migrate_manifest(values, asked, digests)
     if unrotated:
         manifest["settings"] = rotate_settings(manifest["settings"], unrotated)
         notes.append("an earlier release began this job with unrotated frames: they were rotated and encoded again")

@@ -2,7 +2,6 @@
 
 import json
 from collections.abc import Mapping
-from dataclasses import dataclass, field
 from typing import Any
 
 from image_core.migrations.jobs import replaces, to_present_names
@@ -50,19 +49,13 @@ CONTROLS_OF_FAST = ("denoise", "deblur", "dehalo", "deblock")
 """What lite-x2-fast turns off by itself."""
 
 
-@dataclass(frozen=True)
-class Asked:
-    """Hold what is known of the command that reads a record. It tells which preset and model an old record means.
+def migrate_manifest(
+    stored: Mapping[str, Any], asked: Mapping[str, Any], digests: Mapping[str, str]
+) -> tuple[dict[str, Any], list[str]]:
+    """Return the settings, the computation and the list of defaulted settings in today's form, and notes on them.
 
-    settings: as in a manifest. digests: the present digest of the model, by the one that early releases recorded.
+    asked, digests: from the manifest of the present command. They tell which preset and model an old record means.
     """
-
-    settings: Mapping[str, Any] = field(default_factory=dict)
-    digests: Mapping[str, str] = field(default_factory=dict)
-
-
-def migrate_manifest(stored: Mapping[str, Any], asked: Asked) -> tuple[dict[str, Any], list[str]]:
-    """Return the settings, the computation and the list of defaulted settings in today's form, and notes on them."""
     recorded = stored["settings"]
     missing = {name: value for name, value in (ADDED_IN_0_2_0 | BEFORE_IT_EXISTED).items() if name not in recorded}
     settings = recorded | missing
@@ -70,14 +63,14 @@ def migrate_manifest(stored: Mapping[str, Any], asked: Asked) -> tuple[dict[str,
     if settings.get("deinterlace") == "found":
         settings["deinterlace"] = "auto"
     if "tv" in missing:  # `restore` asks for it, and resumes jobs that began without it
-        settings["tv"] = asked.settings.get("tv", False)
+        settings["tv"] = asked.get("tv", False)
     usual = {*stored["usual"], *missing} - {"detection", "tv"}
     if settings.get("deinterlace") == "auto":
         usual.add("deinterlace")
     if "from_preset" in missing:
         if FORMER_ANIMATION.items() <= recorded.items():
             usual.add("deinterlace")
-        if (name := (asked.settings.get("from_preset") or {}).get("name")) in RELEASED_PRESETS:
+        if (name := (asked.get("from_preset") or {}).get("name")) in RELEASED_PRESETS:
             settings["from_preset"] = {"name": name, "settings": RELEASED_PRESETS[name]}
             usual.remove("from_preset")
 
@@ -86,9 +79,9 @@ def migrate_manifest(stored: Mapping[str, Any], asked: Asked) -> tuple[dict[str,
     if " openvino" in model:
         computation.pop("kernel", None)  # so that the default backend takes over
     if model:
-        settings["model"] = to_present_names(model, asked.digests)
+        settings["model"] = to_present_names(model, digests)
     notes = []
-    present = asked.settings.get("model", "")
+    present = asked.get("model", "")
     # in 0.7.0, the last release without `fidelity`, the name fast stood for another model
     was_fast = "fidelity" in missing and model.startswith("lite-x2-fast ") and present.startswith("lite-x2-small ")
     if was_fast:

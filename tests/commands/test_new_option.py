@@ -59,7 +59,7 @@ from osediff_video import UpscaleOptions, VideoOptions
 from osediff_video.job.manifest import Manifest, build_manifest
 from osediff_video.job.order import order_from, order_values
 from osediff_video.job.resume import job_defaults
-from osediff_video.migrations.settings import Asked, migrate_manifest
+from osediff_video.migrations.settings import migrate_manifest
 from osediff_video.options import Order
 from tests.support.plain_resize import PlainResize
 from osediff_video.plan import plan_video
@@ -76,7 +76,7 @@ found["scene"] = [shot.video(VideoOptions()).made_up, shot.images(UpscaleOptions
 orders = [Order(Path("in.mkv"), Path("out.mkv"), 2, options=VideoOptions(made_up=amount)) for amount in (1.0, 2.0)]
 usual, other = (build_manifest(plan_video(order), PlainResize()) for order in orders)
 old = dataclasses.replace(usual, settings={k: v for k, v in usual.settings.items() if k not in ("made_up", "mood")})
-old = Manifest(**migrate_manifest(old.stored_values(), Asked())[0])
+old = Manifest(**migrate_manifest(old.stored_values(), {}, {})[0])
 stored = order_values(orders[1])
 found["record"] = [usual.changes(other), old.changes(usual), old.changes(other)]
 found["record"].append(job_defaults(VideoOptions(), old)["made_up"])

@@ -165,7 +165,7 @@ def test_frames_that_were_skipped_once_are_computed_by_the_next_run(video, undis
 def test_a_job_of_0_9_0_computes_its_gap_again(video, undisturbed, tmp_path, monkeypatch, lost, resumed):
     target = tmp_path / "out.mkv"
     with skipping(lost), monkeypatch.context() as patch:
-        patch.setattr("osediff_video.job.record.version", lambda _: "0.9.0")
+        patch.setattr("osediff_video.job.folder.version", lambda _: "0.9.0")
         stopped_copy(video, target, 100, LOSSLESS)
     model, notes = PlainResize(), []
     model.report = notes.append

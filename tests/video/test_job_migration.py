@@ -14,7 +14,7 @@ from osediff_video.job.order import order_from, order_values
 from osediff_video.job.record import read_record, write_record
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.migrations.jobs import INTERNAL_AUTO, JOB_FORMAT
-from osediff_video.migrations.settings import Asked, migrate_manifest
+from osediff_video.migrations.settings import migrate_manifest
 from osediff_video.options import Order, VideoOptions
 from tests.support.released_jobs import RELEASES, read_files, read_recorded
 
@@ -40,12 +40,12 @@ def test_every_recorded_job_has_todays_form(release, tmp_path):
 
         write_record(tmp_path, record.source, record.manifest, record.program)
         again = read_record(tmp_path)
-        assert again.manifest == record.manifest and not again.migration.is_changed, folder
+        assert again.manifest == record.manifest and again.migration.values == again.migration.stored, folder
 
 
 def migrate(release, asked=None, digests=None, **settings):
     stored = {"settings": read_recorded(release)["settings"] | settings, "computation": {}, "usual": []}
-    values, notes = migrate_manifest(stored, Asked(asked or {}, digests or {}))
+    values, notes = migrate_manifest(stored, asked or {}, digests or {})
     return Manifest(**values), notes
 
 

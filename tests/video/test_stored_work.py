@@ -100,7 +100,8 @@ def test_a_job_is_converted_only_once_it_is_accepted(work):
     with pytest.raises(KeyboardInterrupt):
         upscale_video(folder / "in.mkv", folder / "out.mkv", PlainResize(), LOSSLESS, progress=stop)
     record = read_record(job)
-    assert not record.migration.is_changed and record.program == "0.11.0" and record.manifest.detected
+    assert record.migration.values == record.migration.stored
+    assert record.program == "0.11.0" and record.manifest.detected
     assert go_on(folder).resumed == 48
 
 
