@@ -1,1 +1,1 @@
-"""Convert what earlier releases stored of a job to today's form. `jobs.py` is the entry point."""
+"""Convert the jobs and presets that earlier releases stored to today's form."""

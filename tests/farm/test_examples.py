@@ -58,7 +58,7 @@ def test_the_image_gets_only_what_pip_installs():
     root = FOLDER.parent.parent
     rules = (root / ".dockerignore").read_text().splitlines()
     tools = tomllib.loads((root / "pyproject.toml").read_text())["tool"]["setuptools"]
-    needed = {"pyproject.toml", "README.md", "LICENSE", *(f"{name}.py" for name in tools["py-modules"])}
+    needed = {"pyproject.toml", "README.md", "LICENSE"}
     needed |= {name.removesuffix("*") for name in tools["packages"]["find"]["include"]}
     assert "*" in rules and {rule[1:] for rule in rules if rule.startswith("!")} == needed
 
