@@ -26,9 +26,9 @@ from PIL import Image, ImageDraw, ImageFont
 from benchmarks.restoration import parse_method
 from benchmarks.support.encoded_clips import decoded, scaled
 from benchmarks.support.methods import PEER, peer, peers_installed
-from image_core.controls import Controls
+from image_core.options.controls import Controls
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale
-from osediff_video.runner.damage import find_damage
+from osediff_video.pipeline.damage import find_damage
 from osediff_video.sources.open import open_source
 from osediff_video.stages.deinterlace import Deinterlace
 

@@ -1,4 +1,4 @@
-"""Fit a row of `CALIBRATIONS` in image_core/controls.py, or with --report measure it on the clips that are held out.
+"""Fit a row of `CALIBRATIONS` in image_core/options/controls.py, or with --report measure it on held-out clips.
 
 Each clip is restored, clean and damaged, with the controls at 0, at the estimate, and with each control moved both
 ways. The row with the best interpolated score is printed. Scores are against Lanczos, on a detailed crop of one frame,
@@ -19,9 +19,9 @@ import torch
 
 from benchmarks.small_factors import mean_and_median
 from benchmarks.support.calibration_clips import DAMAGE, filtered, ground_truths, source, split_clips
-from image_core.compact.estimator import typical
-from image_core.controls import CALIBRATIONS, LEAST_DENOISE, STEP, Calibration, Controls, round_controls
-from image_core.perceptual import unit_length
+from image_core.networks.compact.estimator import typical
+from image_core.networks.perceptual import unit_length
+from image_core.options.controls import CALIBRATIONS, LEAST_DENOISE, STEP, Calibration, Controls, round_controls
 from image_core.upscalers.interface import Request
 from osediff_video import UpscaleOptions, load_upscaler
 from train.data.shots.compression import Yuv420

@@ -20,9 +20,10 @@ from pathlib import Path
 from unittest.mock import patch
 
 from benchmarks.against_checkout import HERE
-from osediff_video import Encoding, load_upscaler, probe, run, upscale
+from osediff_video import Encoding, load_upscaler, probe, upscale
 from osediff_video.chain import build_pipeline
-from osediff_video.processes.layout import MOST_ON_GPU
+from osediff_video.run import video as run
+from osediff_video.run.processes.layout import MOST_ON_GPU
 from osediff_video.sources.bookmarks import Bookmarks
 
 JOBS = {

@@ -21,7 +21,7 @@ from benchmarks.small_factors import Frames
 from benchmarks.support.encoded_clips import CLIPS, decoded, ground_truth, planes, scaled
 from benchmarks.support.methods import chain_stamp, peers_installed
 from osediff_video import Encoding, UpscaleOptions, Upscaler, VideoOptions, load_upscaler, upscale
-from osediff_video.runner.damage import find_damage
+from osediff_video.pipeline.damage import find_damage
 from osediff_video.sources.open import open_source
 
 METHODS = {2: ["lite-x2-small", "lite-x2", "best", "realesr-general"], 4: ["lite", "best", "realesr-general"]}

@@ -23,7 +23,7 @@ from osediff_video import Encoding, UpscaleOptions, VideoOptions, upscale
 from osediff_video.images.image_file import read_image
 from osediff_video.images.restore import restore_color
 from osediff_video.media.interlace.frames import buffer_arguments, chain
-from osediff_video.runner.chroma_shift import measure_shift
+from osediff_video.pipeline.chroma_shift import measure_shift
 from osediff_video.sources.open import open_source
 
 Rows = Iterator[dict[str, Any]]

@@ -34,16 +34,16 @@ from spandrel.architectures import ESRGAN, PLKSR, RCAN, SPAN, Compact
 from torch import nn
 
 from benchmarks.support.stamp import stamp
-from image_core.community.catalogue import MAIN, entries
-from image_core.community.install import write_bundle
-from image_core.community.onnx_graph import read_graph
-from image_core.community.torch_network import TorchNetwork, read_state
+from image_core.engines.vulkan.feedforward import write_span, write_srvgg
+from image_core.engines.vulkan.graph import GraphWriter
 from image_core.kernel.feedforward import Conv
 from image_core.models.catalogue import EMBEDDED
-from image_core.vulkan.feedforward import write_span, write_srvgg
-from image_core.vulkan.graph import GraphWriter
+from image_core.models.download.community import write_bundle
+from image_core.networks.community.catalogue import MAIN, entries
+from image_core.networks.community.onnx_graph import read_graph
+from image_core.networks.community.torch_network import TorchNetwork, read_state
 from osediff_video import load_upscaler
-from osediff_video.encoding import DEFAULT_PRESET
+from osediff_video.options.encoding import DEFAULT_PRESET
 from osediff_video.workflow.bench import peers
 
 HEIGHT, WIDTH = 480, 854

@@ -20,10 +20,10 @@ import numpy as np
 from benchmarks.against_checkout import HERE, measure_run
 from image_core.device.own_process import keep_memory
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale
-from osediff_video.fields.network import FieldNetworks
 from osediff_video.media.interlace.frames import buffer_arguments, chain, pulled, woven
+from osediff_video.media.interlace.learned.network import FieldNetworks
 from osediff_video.media.interlace.refinement import refine_field, view_samples
-from osediff_video.runner.damage import estimate
+from osediff_video.pipeline.damage import estimate
 from osediff_video.sources.open import open_source
 from osediff_video.stages.deinterlace import Deinterlace
 

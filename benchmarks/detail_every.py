@@ -28,8 +28,8 @@ from image_core.device.own_process import keep_memory
 from osediff_video import Frame, UpscaleOptions, Upscaler, VideoOptions, load_upscaler, probe
 from osediff_video.chain import build_pipeline
 from osediff_video.flow.warp import get_positions
-from osediff_video.plan import VideoPlan
-from osediff_video.stages.detail.anchors import Between
+from osediff_video.planning.plan import VideoPlan
+from osediff_video.stages.upscale.anchors import Between
 
 WIDTH, HEIGHT, SETTLED = 144, 112, 4
 

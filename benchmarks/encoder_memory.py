@@ -10,9 +10,9 @@ from pathlib import Path
 
 import av
 
-from osediff_video.encoding import Encoding
 from osediff_video.media.writing.encoder import repeatable
 from osediff_video.media.writing.encoder_threads import limit_threads
+from osediff_video.options.encoding import Encoding
 
 CLIP = Path(__file__).parents[1] / "samples/clip.mp4"
 

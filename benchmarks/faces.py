@@ -18,7 +18,7 @@ import numpy as np
 from benchmarks.color_repairs import summarize
 from benchmarks.support.encoded_clips import decoded
 from image_core.images import to_eight_bit, to_images, to_tensor
-from image_core.models.faces import DETECTOR
+from image_core.models.download.faces import DETECTOR
 from osediff_video import Frame, load_upscaler, upscale_frames
 from osediff_video.flow.estimate import estimate_image_flow
 from osediff_video.flow.warp import warp
@@ -102,8 +102,8 @@ def measure_flicker(arguments: argparse.Namespace, detect: Detector) -> Rows:
 def measure_time(arguments: argparse.Namespace, detect: Detector) -> Rows:
     from spandrel.architectures.RestoreFormer import RestoreFormer
 
-    from image_core.community.face_network import FaceNetwork
-    from image_core.community.torch_network import recognize_network
+    from image_core.networks.community.face_network import FaceNetwork
+    from image_core.networks.community.torch_network import recognize_network
 
     network = FaceNetwork(recognize_network(RestoreFormer().state_dict(), "seeded"), Path("seeded"), "cpu")
     source = reduce_image(read_image(min((arguments.data / "faces").glob("*.jpg"))).image, 2)

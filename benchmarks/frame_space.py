@@ -13,7 +13,7 @@ from itertools import cycle
 from pathlib import Path
 
 from osediff_video import Listener, Progress, Runner, Task, UpscaleOptions, VideoOptions
-from osediff_video.suffixes import job_folder
+from osediff_video.files.suffixes import job_folder
 
 
 @dataclass

@@ -34,14 +34,14 @@ from torch import Tensor, nn  # noqa: E402
 from benchmarks.support.low_quality import good_frames  # noqa: E402
 from image_core.device.own_process import keep_memory, take_long_turns  # noqa: E402
 from image_core.device.tiling import starts  # noqa: E402
-from image_core.models.official import import_official  # noqa: E402
+from image_core.models.importers.osediff import import_official  # noqa: E402
 from image_core.upscalers import adcsr  # noqa: E402
 from image_core.upscalers.interface import Upscaler  # noqa: E402
 from image_core.upscalers.load import load_bundle  # noqa: E402
 from osediff_video import UpscaleOptions, upscale  # noqa: E402
-from osediff_video.stages.detail.stage import Detail  # noqa: E402
 from osediff_video.stages.temporal.filter import TemporalFilter  # noqa: E402
 from osediff_video.stages.temporal.links import LinkFrames  # noqa: E402
+from osediff_video.stages.upscale.stage import Detail  # noqa: E402
 from osediff_video.warmup import Run  # noqa: E402
 from tests.support import tiny_models  # noqa: E402
 from tests.support.media_files import write_video  # noqa: E402

@@ -23,8 +23,8 @@ from spandrel.architectures.SPAN import SPAN
 from benchmarks.support.methods import peers_installed
 from image_core.images import ImageArray, resize_bicubic
 from image_core.models.catalogue import usable_names
-from osediff_video.workflow.model_check.measures import list_problems, measure_result
-from osediff_video.workflow.model_check.run import check_model
+from osediff_video.workflow.models.measures import list_problems, measure_result
+from osediff_video.workflow.models.trial import check_model
 
 Row = tuple[str, str, dict[str, float], list[str]]
 """The group, the name, the measures and the problems."""

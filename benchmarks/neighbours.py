@@ -24,7 +24,7 @@ from benchmarks.support.artifact_metrics import error_flicker, halos, hatch
 from benchmarks.support.drawn_pages import text_page
 from benchmarks.support.methods import PEER, bicubic, peer, stamp_of
 from image_core.images import ImageArray
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from osediff_video import VideoOptions, load_upscaler, upscale_frames
 from osediff_video.images.image_file import read_image
 from osediff_video.media.probe import probe

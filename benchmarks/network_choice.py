@@ -14,10 +14,10 @@ import numpy as np
 
 from benchmarks.small_factors import VIDEO, mean_and_median, perceptual_distance
 from benchmarks.support.encoded_clips import CLIPS, HEIGHT, Case, decoded, ground_truth, write_reduced
-from image_core.controls import CALIBRATIONS, Controls
+from image_core.options.controls import CALIBRATIONS, Controls
 from image_core.upscalers.interface import Upscaler
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale
-from osediff_video.runner.damage import find_damage
+from osediff_video.pipeline.damage import find_damage
 from osediff_video.sources.open import open_source
 
 FRAMES = 10

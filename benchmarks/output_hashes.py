@@ -59,7 +59,7 @@ def write_source(path: Path) -> None:
 
 
 def write_models(folder: Path) -> None:
-    from image_core.models.official import import_official
+    from image_core.models.importers.osediff import import_official
 
     for scale in (1, 2):
         community_models.write_model(folder / f"x{scale}.safetensors", community_models.compact(scale))

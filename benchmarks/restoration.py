@@ -19,7 +19,7 @@ from benchmarks.small_factors import PEER_FRAMES, Frames, mean_and_median, peer,
 from benchmarks.support.encoded_clips import CLIPS, HEIGHT, WIDTH, decoded, ground_truth, scaled
 from benchmarks.support.methods import PEER, chain_stamp, peers_installed
 from benchmarks.support.stamp import stamp
-from image_core.controls import Controls, given_controls
+from image_core.options.controls import Controls, given_controls
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale
 from train.data.encoders import encoder_options
 

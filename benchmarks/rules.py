@@ -48,13 +48,13 @@ class Rule(NamedTuple):
 
 RULES = {
     "recurrence-ghosts": Rule(
-        ["image_core.compact.step.drop_vanished"],
+        ["image_core.networks.compact.step.drop_vanished"],
         lambda carried, _luma: carried,
         "tests/video/test_vanished.py::test_a_scratch_in_grain_leaves_no_ghost",
         is_in_kernel=True,
     ),
     "patterns": Rule(
-        ["osediff_video.stages.restore.stage.remove_patterns"],
+        ["osediff_video.stages.recurrent.stage.remove_patterns"],
         lambda _source, doubled, _deblur: doubled,
         "tests/guards/test_content.py::test_a_noisy_checkerboard_does_not_turn_into_diagonal_hatching",
     ),
@@ -74,27 +74,27 @@ RULES = {
         "tests/image_core/test_small_print.py::test_what_is_hardly_enlarged_gets_all_of_it",
     ),
     "cross-fade-gain": Rule(
-        ["osediff_video.stages.detail.carry.MOST_GAIN"],
+        ["osediff_video.stages.temporal.carry.MOST_GAIN"],
         1.0,
         "tests/video/test_detail_every.py::test_invented_texture_does_not_pulse",
     ),
     "hold-still": Rule(
-        ["osediff_video.stages.blend.hold_still"],
+        ["osediff_video.stages.temporal.blend.hold_still"],
         lambda match, _difference, strength: Match(match.flow, strength * match.confidence),
         "tests/video/test_blend.py::test_the_still_blend_keeps_a_background_that_the_model_makes_shimmer",
     ),
     "limit-lag": Rule(
-        ["osediff_video.stages.blend.limit_lag"],
+        ["osediff_video.stages.temporal.blend.limit_lag"],
         np.ones_like,
         "tests/video/test_blend.py::test_a_faded_title_leaves_no_ghost",
     ),
     "blend-ghosts": Rule(
-        ["osediff_video.stages.blend.drop_vanished"],
+        ["osediff_video.stages.temporal.blend.drop_vanished"],
         lambda weight, _lag, _own: weight,
         "tests/video/test_vanished.py::test_a_scratch_in_grain_leaves_no_ghost",
     ),
     "limit-light": Rule(
-        ["osediff_video.stages.blend.LIGHT_LIMIT"],
+        ["osediff_video.stages.temporal.blend.LIGHT_LIMIT"],
         np.inf,
         "tests/video/test_blend.py::test_a_firm_blend_follows_a_fade",
     ),
@@ -206,7 +206,7 @@ def main() -> None:
         untested = [name for name in arguments.rules if not check_test(name)]
         sys.exit(f"no test depends on: {', '.join(untested)}" if untested else 0)
     # other processes would not be patched
-    in_one_process = patch("osediff_video.missing_segments.share_segments", return_value=False)
+    in_one_process = patch("osediff_video.run.segments.share_segments", return_value=False)
     with tempfile.TemporaryDirectory() as scratch, in_one_process, choose_backend(arguments.rules):
         measure_rules(arguments, Path(scratch))
 

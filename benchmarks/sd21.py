@@ -31,7 +31,7 @@ from image_core.device.strips import Strips
 from image_core.engines.stable_diffusion import split_into_strips
 from image_core.generator import KLAutoencoder
 from image_core.kernel.replace_layers import use_kernel
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.interface import Batch, Request
 from image_core.upscalers.load import load_bundle
 from tests.support.real_vae import (

@@ -34,17 +34,17 @@ from image_core.device.memory import Size, Workload
 from image_core.device.offload import IN_FILE, Room, WeightStore, place_weights
 from image_core.device.peak_memory import peak_ram
 from image_core.images import LATENT_PX
-from image_core.models.seedvr2 import list_parts
-from image_core.options import UpscaleOptions
-from image_core.seedvr2.autoencoder import FRAMES_PER_LATENT, Autoencoder
-from image_core.seedvr2.transformer import Transformer, TransformerConfig
+from image_core.models.importers.seedvr2 import list_parts
+from image_core.networks.seedvr2.autoencoder import FRAMES_PER_LATENT, Autoencoder
+from image_core.networks.seedvr2.transformer import Transformer, TransformerConfig
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.seedvr2_planner import SeedVR2Planner, list_tiles, pad_size
 from osediff_video import Format, Frame, VideoOptions
-from osediff_video.farm.board import choose_run_length
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stages.clips import ClipGrid, Clips
 from osediff_video.warmup import Driver, Link, Span
+from osediff_video.workflow.cluster.board import choose_run_length
 from tests.support.seedvr2_files import list_layout, write_files
 from tests.support.toned_clips import TonedClips
 

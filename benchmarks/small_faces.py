@@ -23,7 +23,7 @@ from benchmarks.support.encoded_clips import decoded
 from benchmarks.support.methods import peers_installed
 from image_core.upscalers.interface import Upscaler
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale, upscale_image
-from osediff_video.suffixes import is_image
+from osediff_video.files.suffixes import is_image
 
 SOURCE_PX = 128
 FRAMES = 13

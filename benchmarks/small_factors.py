@@ -32,7 +32,7 @@ from benchmarks.support.encoded_clips import (
 from benchmarks.support.methods import PEER
 from benchmarks.support.methods import peer as general
 from benchmarks.support.stamp import stamp
-from image_core.community.providers import import_runtime
+from image_core.networks.community.providers import import_runtime
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale
 from osediff_video.metrics.vmaf import Vmaf
 from osediff_video.workflow.bench import peers

@@ -26,8 +26,8 @@ from image_core.device.memory import Planner
 from image_core.upscalers.interface import Batch, Prediction, Upscaler
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale_frames
 from osediff_video.chain import build_pipeline
-from osediff_video.options import Order
-from osediff_video.plan import plan_video
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
 from tests.support.media_files import write_video
 
 MOVING = "clips/sam2_01_dog.mp4"

@@ -21,7 +21,7 @@ from benchmarks.community_speed import LOOP, write_ncnn
 from benchmarks.support.encoded_clips import decoded, scaled
 from benchmarks.support.methods import chain_stamp, peers_installed
 from benchmarks.support.stamp import stamp
-from image_core.community.torch_network import TorchNetwork, read_state
+from image_core.networks.community.torch_network import TorchNetwork, read_state
 
 LAUNCHER = """
 import resource, subprocess, sys

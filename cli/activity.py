@@ -7,7 +7,7 @@ from contextlib import contextmanager
 
 from cli.printing import has_terminal, printable, show_progress
 from cli.units import clock
-from image_core.activity import listening
+from image_core.reporting.activity import listening
 
 FIRST_DELAY_S = 2
 TERMINAL_INTERVAL_S = 0.5

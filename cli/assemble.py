@@ -26,9 +26,9 @@ def assemble(target: Path, source: Path | None, overwrite: bool, as_json: bool) 
     All settings are those that `plan` was given; segments that are missing are named.
     """
     from cli.jobs.progress import create_video_printer
-    from osediff_video.farm.joining import assemble_job
     from osediff_video.workflow.batch.task import Outcome, Task
     from osediff_video.workflow.batch.videos import complete_video
+    from osediff_video.workflow.cluster.assemble import assemble_job
 
     task = Task(source or target, target)
     printer = create_video_printer(task.source, as_json)

@@ -10,7 +10,8 @@ from cli.help import OUTPUT, command, option
 from cli.jobs.sources import in_folder
 from cli.printing import say, write
 from cli.video_options import encoding, overwrite_option, verbose_option, writing_options
-from osediff_video.options import LAYOUTS, Layout, Order
+from osediff_video.options.specs import LAYOUTS, Layout
+from osediff_video.planning.order import Order
 from osediff_video.workflow.batch.task import Task
 
 
@@ -36,13 +37,13 @@ def compare(first: Path, second: Path, output: Path | None, layout: Layout, over
     """
     how = encoding(values)
 
-    from osediff_video.suffixes import is_image
+    from osediff_video.files.suffixes import is_image
 
     images = is_image(second) and second.is_file()
     usual = second.with_name(f"{first.stem}_vs_{second.stem}{'.png' if images else '.mp4'}")
     target = in_folder(output, usual)
 
-    from osediff_video.target import check_image_target, check_target
+    from osediff_video.files.target import check_image_target, check_target
 
     if images:
         from osediff_video.images.image_file import ImageFile, read_image
@@ -62,8 +63,8 @@ def compare(first: Path, second: Path, output: Path | None, layout: Layout, over
     from cli.jobs.progress import VideoPrinter
     from image_core.upscalers.lanczos import Lanczos
     from osediff_video.job.edits import keep_edits
-    from osediff_video.plan import plan_opened
-    from osediff_video.run import upscale_planned
+    from osediff_video.planning.plan import plan_opened
+    from osediff_video.run.video import upscale_planned
     from osediff_video.sources.comparison import open_comparison
 
     printer = VideoPrinter(second)

@@ -63,8 +63,8 @@ HARDWARE = ("nvenc", "qsv", "amf", "videotoolbox")
 
 def check_vulkan() -> None:
     """Try the drivers again, and print the GPU or their failure. That is no problem of the installation."""
-    from image_core.vulkan.gpus import find_driver_failure, find_gpu, free_vram
-    from image_core.vulkan.probe import forget_probe
+    from image_core.engines.vulkan.gpus import find_driver_failure, find_gpu, free_vram
+    from image_core.engines.vulkan.probe import forget_probe
 
     forget_probe()
     if failure := find_driver_failure():
@@ -83,8 +83,8 @@ def check_models() -> list[str]:
     from image_core.bundle import read_bundle, verify_bundle
     from image_core.errors import OseDiffError
     from image_core.models.catalogue import installed, is_runnable
-    from image_core.models.choice import choose_model, model_for_factor
-    from image_core.options import UpscaleOptions
+    from image_core.options.upscale import UpscaleOptions
+    from image_core.upscalers.choice import choose_model, model_for_factor
 
     problems = []
     for name, folder in installed().items():

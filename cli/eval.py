@@ -9,7 +9,7 @@ import click
 
 from cli.help import OUTPUT, command, option
 from cli.printing import say, write
-from osediff_video.suffixes import is_image
+from osediff_video.files.suffixes import is_image
 
 if TYPE_CHECKING:
     from osediff_video.flow.estimate import Estimator
@@ -153,7 +153,7 @@ def score_videos(result: Path, reference: Path, scorers: "Scorers", estimate: "E
     from image_core.images import to_eight_bit
     from osediff_video.metrics.video import VideoScores
     from osediff_video.metrics.vmaf import Vmaf, luma_of
-    from osediff_video.options import VideoOptions
+    from osediff_video.options.video import VideoOptions
     from osediff_video.shots.cuts import mark_cuts
     from osediff_video.sources.open import open_source
 

@@ -10,7 +10,7 @@ from cli.activity import showing_activity
 from cli.help import OUTPUT, command, option
 from cli.printing import say
 from cli.train import TRAINING, format_step, stopping_with_advice, write_line
-from osediff_video.quoting import quote_argument
+from osediff_video.options.quoting import quote_argument
 
 
 @command()

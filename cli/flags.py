@@ -11,9 +11,9 @@ from cli.jobs.mistakes import Scale, refuse_factor
 from cli.jobs.typed import number_words
 from cli.jobs.value_types import EncoderOption
 from cli.presets import yield_to_scale
-from image_core.option_spec import OptionSpec
-from image_core.options import MAX_SCALE, MIN_SCALE
-from osediff_video.options import option_specs
+from image_core.options.spec import OptionSpec
+from image_core.options.upscale import MAX_SCALE, MIN_SCALE
+from osediff_video.options.specs import option_specs
 
 SPECS = {spec.name: spec for spec in option_specs()}
 
@@ -45,7 +45,7 @@ def read_size(ctx: click.Context, param: click.Parameter, size: str | None) -> s
 def encoder_preset(_: click.Context, __: click.Parameter, name: str | None) -> str | None:
     """Return the name of an encoder's preset. Raises BadParameter for one of ours."""
     if name is not None:
-        from osediff_video.resolve.presets import preset_names
+        from osediff_video.planning.presets import preset_names
 
         if name.lower() in preset_names():
             raise click.BadParameter(f"{name} is no preset of an encoder; write --preset-file {name}")

@@ -7,8 +7,8 @@ from image_core.device.choice import graphics_drivers
 from image_core.device.installation import complaint, is_small, pip_install
 from image_core.engines.choice import find_gpu_problem
 from image_core.engines.tuned import gpu_speed_file, read_gpu_speedup, read_tuned, tuned_file
-from image_core.models.choice import choose_model
-from image_core.vulkan.gpus import SOFTWARE, find_driver_failure, find_gpu
+from image_core.engines.vulkan.gpus import SOFTWARE, find_driver_failure, find_gpu
+from image_core.upscalers.choice import choose_model
 
 TORCH_INDEX = "https://download.pytorch.org/whl"
 

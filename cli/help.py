@@ -11,7 +11,7 @@ from cli.jobs.mistakes import refuse_extra_arguments, refuse_output_as_source, s
 from cli.jobs.no_effect import without_effect
 from cli.jobs.typed import as_meant, as_typed
 from cli.printing import say
-from image_core.option_spec import (
+from image_core.options.spec import (
     ENCODING,
     LOADING,
     MODEL,
@@ -23,7 +23,7 @@ from image_core.option_spec import (
     TEMPORAL,
     UNCERTAINTY,
 )
-from osediff_video.options import option_specs
+from osediff_video.options.specs import option_specs
 
 Decorated = TypeVar("Decorated", bound=Callable[..., Any])
 

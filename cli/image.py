@@ -19,11 +19,11 @@ from cli.presets import preset_settings
 from cli.printing import say
 from cli.video_options import dry_run_option, on_done_option, overwrite_option, threads_option, verbose_option
 from image_core.errors import OutputError
-from image_core.options import AsPublished, Draws, UpscaleOptions
-from osediff_video.options import VideoOptions
-from osediff_video.parsing import parse_size
-from osediff_video.suffixes import WRITABLE_IMAGES, is_image
-from osediff_video.target import check_image_target, check_parent
+from image_core.options.upscale import AsPublished, Draws, UpscaleOptions
+from osediff_video.files.suffixes import WRITABLE_IMAGES, is_image
+from osediff_video.files.target import check_image_target, check_parent
+from osediff_video.options.parsing import parse_size
+from osediff_video.options.video import VideoOptions
 from osediff_video.workflow.batch.task import Task
 
 
@@ -196,8 +196,8 @@ def image_target(source: Path, output: Path | None, label: str, several: bool, b
 
     label: "x4" or "1080p", which the name ends in; "" keeps the source's name. kind: ending of the name.
     """
+    from osediff_video.files.target import default_image_target
     from osediff_video.sources.names import resolved_label
-    from osediff_video.target import default_image_target
 
     default = (default_image_target(source, resolved_label(source, label)) if label else source).with_suffix(f".{kind}")
     if output is None:

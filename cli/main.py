@@ -19,7 +19,7 @@ from cli.help import Group
 from cli.jobs.interrupt import one_interrupt
 from cli.printing import message_of, printable
 from image_core.errors import OseDiffError, OutOfMemoryError
-from osediff_video.suffixes import is_photo, is_video
+from osediff_video.files.suffixes import is_photo, is_video
 
 SECTIONS = {
     "Everyday commands": {

@@ -14,9 +14,9 @@ from cli.flags import flag, flags
 from cli.help import LOADING, MODEL, option, together
 from cli.presets import preset_option, without_flag
 from cli.verbosity import create_reporter
-from image_core.option_spec import specs_of
-from image_core.options import ENGINES, PRECISIONS, UpscaleOptions
-from osediff_video.options import VideoOptions
+from image_core.options.spec import specs_of
+from image_core.options.upscale import ENGINES, PRECISIONS, UpscaleOptions
+from osediff_video.options.video import VideoOptions
 
 if TYPE_CHECKING:
     from image_core.upscalers.interface import Upscaler

@@ -46,10 +46,10 @@ def plan(
     models = create_models(values)
 
     from cli.jobs.progress import create_video_printer
-    from osediff_video.farm.planning import plan_job
     from osediff_video.workflow.batch.runner import try_each
     from osediff_video.workflow.batch.verdicts import Verdicts
     from osediff_video.workflow.batch.videos import announce_split_job, load_job_model
+    from osediff_video.workflow.cluster.planning import plan_job
 
     report = create_reporter()
     verdicts = Verdicts(models, report)
@@ -73,8 +73,8 @@ def plan(
 
 def check_targets(tasks: list[Task], creates_folder: bool) -> None:
     """Refuse a target before any job is split. Raises OseDiffError."""
-    from osediff_video.sources.kept_names import resolve_frame_names
-    from osediff_video.target import check_target, create_folder
+    from osediff_video.files.target import check_target, create_folder
+    from osediff_video.planning.kept_names import resolve_frame_names
 
     for task in tasks:
         if creates_folder:

@@ -10,8 +10,8 @@ from click.core import ParameterSource
 from cli.help import PRESET, Group, command, option
 from cli.printing import say, write
 from image_core.errors import OutputError
-from image_core.option_spec import OUTPUT, specs_of
-from osediff_video.suffixes import PIPE
+from image_core.options.spec import OUTPUT, specs_of
+from osediff_video.files.suffixes import PIPE
 
 
 def take_defaults(ctx: click.Context, _: click.Parameter, name: str | None) -> None:
@@ -19,7 +19,7 @@ def take_defaults(ctx: click.Context, _: click.Parameter, name: str | None) -> N
     if name is None:
         return
 
-    from osediff_video.resolve.presets import read_preset
+    from osediff_video.planning.presets import read_preset
 
     preset = read_preset(name)
     if not preset.given:
@@ -65,7 +65,7 @@ preset_option: Any = option(
 @command("list")
 def list_presets() -> None:
     """Show the presets that come with the package."""
-    from osediff_video.resolve.presets import preset_names, read_preset
+    from osediff_video.planning.presets import preset_names, read_preset
 
     for name in preset_names():
         write(f"{name:10} {read_preset(name).summary}")
@@ -80,7 +80,7 @@ def list_presets() -> None:
 @option(OUTPUT, "--overwrite", is_flag=True, help="Replace an existing file.")
 def show(name: str, output: Path, overwrite: bool) -> None:
     """Check a preset and print it with its explanations, as a template for your own."""
-    from osediff_video.resolve.presets import preset_text, read_preset
+    from osediff_video.planning.presets import preset_text, read_preset
 
     read_preset(name)
     text = preset_text(name)

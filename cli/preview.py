@@ -18,14 +18,14 @@ from cli.model_options import build_upscaler, image_options
 from cli.printing import say
 from cli.units import clock
 from cli.video_options import encoding, job_options, overwrite_option, video_options
-from osediff_video.options import Order
-from osediff_video.suffixes import is_photo, split_pattern
-from osediff_video.target import create_folder
+from osediff_video.files.suffixes import is_photo, split_pattern
+from osediff_video.files.target import create_folder
+from osediff_video.planning.order import Order
 from osediff_video.workflow.batch.task import Task
 
 if TYPE_CHECKING:
-    from osediff_video.plan import VideoPlan
-    from osediff_video.workflow.sample import Sample
+    from osediff_video.planning.plan import VideoPlan
+    from osediff_video.workflow.preview.sample import Sample
 
 
 @command()
@@ -65,8 +65,8 @@ def preview(
         if others:
             say(f"note: previewing {source}, the first of {len(others) + 1} videos; name another to see that one")
 
+    from osediff_video.files.target import check_target
     from osediff_video.sources.open import open_source
-    from osediff_video.target import check_target
 
     check_target(source, target, overwrite)  # before torch, for which a refusal must not wait
     if is_photo(source):
@@ -74,11 +74,11 @@ def preview(
 
     from cli.jobs.progress import VideoPrinter
     from osediff_video.job.edits import keep_edits
-    from osediff_video.plan import plan_opened
+    from osediff_video.planning.plan import plan_opened
     from osediff_video.sources.comparison import open_comparison
     from osediff_video.workflow.batch.videos import describe_plan
-    from osediff_video.workflow.sample import make_sample
-    from osediff_video.workflow.side_job import run_side_job
+    from osediff_video.workflow.preview.sample import make_sample
+    from osediff_video.workflow.preview.side_job import run_side_job
 
     upscaler = build_upscaler(images, options, source, **values)
     task = Task(source, target)
@@ -135,7 +135,7 @@ def tell_sample(sample: "Sample", target: Path) -> None:
 )
 def still(source: Path, at_s: Fraction, output: Path | None, overwrite: bool, model: str, **geometry: Any) -> None:
     """Make one image of a moment of SOURCE, a video, from as many frames around it as help."""
-    from osediff_video.workflow.still import still as make
+    from osediff_video.workflow.preview.still import still as make
 
     if output is not None and names_folder(output):
         create_folder(output)

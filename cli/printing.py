@@ -11,7 +11,7 @@ from contextlib import suppress
 import click
 from click.core import ParameterSource
 
-from osediff_video.quoting import is_harmless
+from osediff_video.options.quoting import is_harmless
 
 
 def printable(text: str) -> str:

@@ -22,17 +22,17 @@ from cli.printing import named_as_given, say, write
 from cli.units import clock
 from cli.verbosity import create_reporter
 from cli.video_options import job_options, read_settings
-from image_core.controls import KINDS, USING
-from image_core.options import UpscaleOptions
-from osediff_video.options import Order
-from osediff_video.suffixes import is_photo
+from image_core.options.controls import KINDS, USING
+from image_core.options.upscale import UpscaleOptions
+from osediff_video.files.suffixes import is_photo
+from osediff_video.planning.order import Order
 from osediff_video.workflow.batch.task import Task
 
 if TYPE_CHECKING:
-    from image_core.models.choice import Choice
-    from osediff_video.plan import VideoPlan
+    from image_core.upscalers.choice import Choice
+    from osediff_video.planning.plan import VideoPlan
     from osediff_video.workflow.batch.verdicts import Verdicts
-    from osediff_video.workflow.probe import ImagePlan
+    from osediff_video.workflow.inspect.probe import ImagePlan
 
 # The common code points of ITU-T H.273; others are printed as numbers.
 MATRICES = {0: "RGB", 1: "BT.709", 2: "unspecified", 5: "BT.601", 6: "BT.601", 9: "BT.2020"}
@@ -52,7 +52,7 @@ class ProbeSettings:
 
     def choose_model(self, factor: float, report: Callable[[str], None] = lambda _: None) -> "Choice":
         """Return what would run at an upscale factor, and where. Raises OseDiffError."""
-        from image_core.models.choice import choose_model, model_for_factor
+        from image_core.upscalers.choice import choose_model, model_for_factor
 
         model, device, precision, engine = (self.loading[key] for key in ("model", "device", "precision", "engine"))
         name = model_for_factor(model, factor, self.images, device, precision)
@@ -60,7 +60,7 @@ class ProbeSettings:
 
     def choose_for_plan(self, task: Task, plan: "VideoPlan | ImagePlan") -> "Choice":
         """Do as `choose_model`, after the checks of a job."""
-        from osediff_video.workflow.probe import compute_factor
+        from osediff_video.workflow.inspect.probe import compute_factor
 
         factor = compute_factor(plan)
         self.verdicts.check_source(task, factor)
@@ -85,7 +85,7 @@ def probe(source: Path, output: Path | None, estimate: bool, as_json: bool, **va
     models = create_models(values)
 
     from osediff_video.workflow.batch.verdicts import Verdicts
-    from osediff_video.workflow.probe import is_single_image
+    from osediff_video.workflow.inspect.probe import is_single_image
 
     loading = {
         "model": task.model,
@@ -111,8 +111,8 @@ def probe(source: Path, output: Path | None, estimate: bool, as_json: bool, **va
 
 def probe_image(task: Task, output: Path | None, settings: ProbeSettings) -> None:
     """Plan one image and print the plan. Raises OseDiffError."""
-    from osediff_video.workflow.look_advice import advise_look
-    from osediff_video.workflow.probe import plan_single_image
+    from osediff_video.workflow.inspect.look_advice import advise_look
+    from osediff_video.workflow.inspect.probe import plan_single_image
 
     place = find_existing_parent(output) if output and task.creates_folder else output
     image = plan_single_image(task.source, place, task.options.scale, task.video, overwrite=True)
@@ -149,9 +149,9 @@ def probe_videos(tasks: list[Task], settings: ProbeSettings) -> None:
 
 def probe_video(task: Task, settings: ProbeSettings, indent: int | None) -> None:
     """Plan one video and print the plan. indent: of JSON. Raises OseDiffError."""
-    from osediff_video.plan import plan_video
-    from osediff_video.workflow.film_advice import advise_repairs
-    from osediff_video.workflow.look_advice import advise_look
+    from osediff_video.planning.plan import plan_video
+    from osediff_video.workflow.inspect.film.advice import advise_repairs
+    from osediff_video.workflow.inspect.look_advice import advise_look
 
     order = task.order
     target = task.target
@@ -181,7 +181,7 @@ def find_existing_parent(path: Path) -> Path:
 
 def tell_video(plan: "VideoPlan", model: str, facts: dict[str, Any]) -> None:
     """Print what would be done with a video."""
-    from osediff_video.workflow.summary import summarize
+    from osediff_video.workflow.inspect.summary import summarize
 
     summary = summarize(plan)
     for warning in size_warning(plan):
@@ -205,7 +205,7 @@ def measure(order: Order, settings: ProbeSettings) -> dict[str, Any]:
         return {}
 
     from osediff_video.api.loading import load_upscaler
-    from osediff_video.workflow.preview import quick_sample
+    from osediff_video.workflow.preview.video import quick_sample
 
     made = quick_sample(
         order, load_upscaler(options=settings.images, report=settings.verdicts.report, **settings.loading)
@@ -215,7 +215,7 @@ def measure(order: Order, settings: ProbeSettings) -> dict[str, Any]:
 
 def found_damage(plan: "VideoPlan | ImagePlan", images: UpscaleOptions, **loading: Any) -> dict[str, Any]:
     """Return what the automatic controls find and choose; nothing if the model has none. Raises OseDiffError."""
-    from osediff_video.workflow.damage import estimate_damage
+    from osediff_video.workflow.inspect.damage import estimate_damage
 
     if (damage := estimate_damage(plan, images, **loading)) is None:
         return {}

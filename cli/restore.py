@@ -23,8 +23,8 @@ from cli.video_options import (
     writing_options,
 )
 from image_core.device.own_process import setting_up
-from image_core.option_spec import specs_of
-from osediff_video.options import VideoOptions
+from image_core.options.spec import specs_of
+from osediff_video.options.video import VideoOptions
 
 EXAMPLES = {
     "Restore a folder into Family_restored": "Family",

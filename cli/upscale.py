@@ -25,10 +25,10 @@ from cli.video_options import (
     read_settings,
 )
 from image_core.errors import OutputError
-from osediff_video.farm.options import FarmOptions
-from osediff_video.suffixes import CONTAINERS, PIPE
-from osediff_video.target import list_content
+from osediff_video.files.suffixes import CONTAINERS, PIPE
+from osediff_video.files.target import list_content
 from osediff_video.workflow.batch.task import Task
+from osediff_video.workflow.cluster.options import FarmOptions
 
 if TYPE_CHECKING:
     from osediff_video.workflow.batch.runner import Runner

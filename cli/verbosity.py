@@ -6,7 +6,7 @@ from functools import partial
 import click
 
 from cli.printing import say
-from image_core.remarks import Remark
+from image_core.reporting.remarks import Remark
 
 
 def store_verbose(ctx: click.Context, _: click.Parameter, verbose: bool) -> None:

@@ -15,13 +15,13 @@ from cli.jobs.value_types import Segments
 from cli.model_options import image_options, model_options, size_options
 from cli.presets import preset_settings, without_flag
 from cli.verbosity import store_verbose
-from image_core.option_spec import specs_of
-from osediff_video.encoding import Encoding
-from osediff_video.farm.options import FarmOptions
-from osediff_video.options import VideoOptions
-from osediff_video.parsing import parse_size
+from image_core.options.spec import specs_of
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.parsing import parse_size
+from osediff_video.options.video import VideoOptions
+from osediff_video.workflow.batch.hours import parse_hours
 from osediff_video.workflow.batch.task import Task
-from osediff_video.workflow.hours import parse_hours
+from osediff_video.workflow.cluster.options import FarmOptions
 
 writing_options = flags(specs_of(Encoding))
 
@@ -103,7 +103,7 @@ def split_command(_: click.Context, __: click.Parameter, words: str | None) -> l
     if words is None:
         return None
 
-    from osediff_video.workflow.on_done import command_words
+    from osediff_video.workflow.batch.on_done import command_words
 
     return command_words(words)
 

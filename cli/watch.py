@@ -14,9 +14,9 @@ from cli.jobs.library import Library, pop_library
 from cli.printing import say
 from cli.video_options import job_options, library_options, on_done_option, read_settings
 from image_core.errors import OseDiffError
+from osediff_video.files.target import create_folder, default_image_target, result_name
 from osediff_video.sources.kinds import kind_of
 from osediff_video.sources.names import resolved_label
-from osediff_video.target import create_folder, default_image_target, result_name
 from osediff_video.workflow.batch.naming import add_source_suffix, has_namesake
 from osediff_video.workflow.batch.task import Task
 
@@ -54,7 +54,7 @@ def watch(
 
     from osediff_video.workflow.batch.records import UserRecords
     from osediff_video.workflow.batch.runner import Runner
-    from osediff_video.workflow.watch import check_watched, complete_files
+    from osediff_video.workflow.batch.watch import check_watched, complete_files
 
     check_watched(folder, output)
     create_folder(output)
@@ -80,7 +80,7 @@ def name_task(source: Path, folder: Path, settings: Task, library: Library) -> T
     """Return the task of a file that has arrived. folder: of its result."""
     from osediff_video.job.finished import is_made_of
     from osediff_video.job.made_images import find_made_image
-    from osediff_video.workflow.library import name_version
+    from osediff_video.workflow.batch.library import name_version
 
     is_image = kind_of(source) == "image"
     label = settings.video.size or f"x{settings.options.scale:g}"

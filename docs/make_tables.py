@@ -12,13 +12,13 @@ from typing import Any
 
 from image_core import kinds
 from image_core.bundle import TAGGER_FILES, WITHOUT_DIFFUSION, Bundle, BundleConfig
-from image_core.community.catalogue import entries
 from image_core.models.catalogue import find_model
 from image_core.models.prefilters import find_prefilters
 from image_core.models.read_capabilities import read_capabilities
-from image_core.objections import judge_options
+from image_core.networks.community.catalogue import entries
+from image_core.options.objections import judge_options
 from osediff_video import option_specs
-from osediff_video.resolve.rules import judge_video
+from osediff_video.planning.rules import judge_video
 from osediff_video.workflow.restore.settings import Settings
 
 ROOT = Path(__file__).parent.parent

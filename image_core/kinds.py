@@ -3,8 +3,8 @@
 from dataclasses import dataclass
 from typing import Literal
 
-from image_core.controls import Controls
-from image_core.options import MAX_STRENGTH
+from image_core.options.controls import Controls
+from image_core.options.upscale import MAX_STRENGTH
 
 CONTROLS = Controls._fields
 """The restoration controls that a bundle may offer."""
@@ -64,7 +64,7 @@ ONE_STEP, GENERATOR = "image_core.upscalers.load_one_step", ("unet", "autoencode
 
 KINDS = {
     COMPACT: Kind(
-        "image_core.compact.upscaler", "compact", ("network",), has_backends=True, needs_torch=False, precision="fp32",
+        "image_core.upscalers.compact", "compact", ("network",), has_backends=True, needs_torch=False, precision="fp32",
         guarded=True,
     ),
     LITE: Kind(ONE_STEP, "lite", GENERATOR, is_diffusion=True, has_backends=True),

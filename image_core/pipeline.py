@@ -16,7 +16,7 @@ from image_core.device.choice import choose_device_name
 from image_core.errors import CheckpointError
 from image_core.images import ImageArray, grey_as
 from image_core.models.catalogue import find_model
-from image_core.options import ColorFix, UpscaleOptions
+from image_core.options.upscale import ColorFix, UpscaleOptions
 from image_core.pipeline_images import OutputType, check_output_type, convert_inputs, convert_outputs
 from image_core.prompts.embedding import Prompts
 from image_core.upscalers.interface import Request, Upscaler

@@ -23,40 +23,42 @@ if TYPE_CHECKING:
         PresetError,
         StageError,
     )
-    from image_core.models.requirements import Requirement
-    from image_core.option_spec import OptionSpec
-    from image_core.options import AsPublished, UpscaleOptions
+    from image_core.models.download.requirements import Requirement
+    from image_core.options.spec import OptionSpec
+    from image_core.options.upscale import AsPublished, UpscaleOptions
     from image_core.upscalers.interface import Upscaler
     from osediff_video.api import load_upscaler, upscale, upscale_frames, upscale_image
-    from osediff_video.encoding import Encoding
     from osediff_video.job.folder import discard_unfinished, unfinished_frames
-    from osediff_video.options import VideoOptions, option_specs
-    from osediff_video.plan import VideoPlan
-    from osediff_video.resolve.presets import Preset, preset_names, read_preset
-    from osediff_video.run import Progress, Result
+    from osediff_video.options.encoding import Encoding
+    from osediff_video.options.specs import option_specs
+    from osediff_video.options.video import VideoOptions
+    from osediff_video.planning.plan import VideoPlan
+    from osediff_video.planning.presets import Preset, preset_names, read_preset
+    from osediff_video.run.video import Result
     from osediff_video.sources.albums import is_album
     from osediff_video.sources.kinds import list_videos
     from osediff_video.sources.names import output_name
     from osediff_video.stage import Format, Stage
     from osediff_video.types import Frame
+    from osediff_video.types.progress import Progress
     from osediff_video.workflow.batch.listener import Listener
     from osediff_video.workflow.batch.models import ModelCache
+    from osediff_video.workflow.batch.restore_item import RestoreItem, RestoreResult
     from osediff_video.workflow.batch.runner import Runner
     from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
-    from osediff_video.workflow.chosen_model import ChosenModel, chosen_model
-    from osediff_video.workflow.damage import Damage, estimate_damage
-    from osediff_video.workflow.frame_preview import preview_frame
-    from osediff_video.workflow.model_check.verdict import ModelVerdict, verify_model
-    from osediff_video.workflow.models import ModelInfo, list_models, pull_model
-    from osediff_video.workflow.playable import browser_clip
-    from osediff_video.workflow.preview import Preview, preview
-    from osediff_video.workflow.probe import ImagePlan, model_names, probe, read_frame
+    from osediff_video.workflow.inspect.chosen_model import ChosenModel, chosen_model
+    from osediff_video.workflow.inspect.damage import Damage, estimate_damage
+    from osediff_video.workflow.inspect.probe import ImagePlan, model_names, probe, read_frame
+    from osediff_video.workflow.inspect.summary import Summary, summarize
+    from osediff_video.workflow.models.listing import ModelInfo, list_models, pull_model
+    from osediff_video.workflow.models.verdict import ModelVerdict, verify_model
+    from osediff_video.workflow.preview.browser_clip import browser_clip
+    from osediff_video.workflow.preview.frame import preview_frame
+    from osediff_video.workflow.preview.still import Still, still
+    from osediff_video.workflow.preview.video import Preview, preview
     from osediff_video.workflow.restore.batch import restore
     from osediff_video.workflow.restore.files import find_sources
-    from osediff_video.workflow.restore.item import RestoreItem, RestoreResult
     from osediff_video.workflow.restore.restorer import Restorer
-    from osediff_video.workflow.still import Still, still
-    from osediff_video.workflow.summary import Summary, summarize
 
     __version__: str
 
@@ -135,65 +137,65 @@ __all__ = [  # noqa: RUF022 - in the order of `sorted`
 ]
 
 _MODULES = {
-    "AsPublished": "image_core.options",
+    "AsPublished": "image_core.options.upscale",
     "MADE_EARLIER": "osediff_video.workflow.batch.task",
     "MADE_NOW": "osediff_video.workflow.batch.task",
-    "ChosenModel": "osediff_video.workflow.chosen_model",
-    "Damage": "osediff_video.workflow.damage",
-    "Encoding": "osediff_video.encoding",
+    "ChosenModel": "osediff_video.workflow.inspect.chosen_model",
+    "Damage": "osediff_video.workflow.inspect.damage",
+    "Encoding": "osediff_video.options.encoding",
     "Format": "osediff_video.stage",
     "Frame": "osediff_video.types",
-    "ImagePlan": "osediff_video.workflow.probe",
+    "ImagePlan": "osediff_video.workflow.inspect.probe",
     "Listener": "osediff_video.workflow.batch.listener",
     "ModelCache": "osediff_video.workflow.batch.models",
-    "ModelInfo": "osediff_video.workflow.models",
-    "ModelVerdict": "osediff_video.workflow.model_check.verdict",
-    "OptionSpec": "image_core.option_spec",
+    "ModelInfo": "osediff_video.workflow.models.listing",
+    "ModelVerdict": "osediff_video.workflow.models.verdict",
+    "OptionSpec": "image_core.options.spec",
     "Outcome": "osediff_video.workflow.batch.task",
-    "Preset": "osediff_video.resolve.presets",
-    "Preview": "osediff_video.workflow.preview",
-    "Progress": "osediff_video.run",
-    "Requirement": "image_core.models.requirements",
-    "RestoreItem": "osediff_video.workflow.restore.item",
-    "RestoreResult": "osediff_video.workflow.restore.item",
+    "Preset": "osediff_video.planning.presets",
+    "Preview": "osediff_video.workflow.preview.video",
+    "Progress": "osediff_video.run.video",
+    "Requirement": "image_core.models.download.requirements",
+    "RestoreItem": "osediff_video.workflow.batch.restore_item",
+    "RestoreResult": "osediff_video.workflow.batch.restore_item",
     "Restorer": "osediff_video.workflow.restore.restorer",
-    "Result": "osediff_video.run",
+    "Result": "osediff_video.run.video",
     "Runner": "osediff_video.workflow.batch.runner",
     "Stage": "osediff_video.stage",
-    "Still": "osediff_video.workflow.still",
-    "Summary": "osediff_video.workflow.summary",
+    "Still": "osediff_video.workflow.preview.still",
+    "Summary": "osediff_video.workflow.inspect.summary",
     "Task": "osediff_video.workflow.batch.task",
-    "UpscaleOptions": "image_core.options",
+    "UpscaleOptions": "image_core.options.upscale",
     "Upscaler": "image_core.upscalers.interface",
-    "VideoOptions": "osediff_video.options",
-    "VideoPlan": "osediff_video.plan",
-    "browser_clip": "osediff_video.workflow.playable",
-    "chosen_model": "osediff_video.workflow.chosen_model",
+    "VideoOptions": "osediff_video.options.video",
+    "VideoPlan": "osediff_video.planning.plan",
+    "browser_clip": "osediff_video.workflow.preview.browser_clip",
+    "chosen_model": "osediff_video.workflow.inspect.chosen_model",
     "discard_unfinished": "osediff_video.job.folder",
-    "estimate_damage": "osediff_video.workflow.damage",
+    "estimate_damage": "osediff_video.workflow.inspect.damage",
     "find_sources": "osediff_video.workflow.restore.files",
     "is_album": "osediff_video.sources.albums",
-    "list_models": "osediff_video.workflow.models",
+    "list_models": "osediff_video.workflow.models.listing",
     "list_videos": "osediff_video.sources.kinds",
     "load_upscaler": "osediff_video.api",
-    "model_names": "osediff_video.workflow.probe",
-    "option_specs": "osediff_video.options",
+    "model_names": "osediff_video.workflow.inspect.probe",
+    "option_specs": "osediff_video.options.specs",
     "output_name": "osediff_video.sources.names",
-    "preset_names": "osediff_video.resolve.presets",
-    "preview": "osediff_video.workflow.preview",
-    "preview_frame": "osediff_video.workflow.frame_preview",
-    "probe": "osediff_video.workflow.probe",
-    "pull_model": "osediff_video.workflow.models",
-    "read_frame": "osediff_video.workflow.probe",
-    "read_preset": "osediff_video.resolve.presets",
+    "preset_names": "osediff_video.planning.presets",
+    "preview": "osediff_video.workflow.preview.video",
+    "preview_frame": "osediff_video.workflow.preview.frame",
+    "probe": "osediff_video.workflow.inspect.probe",
+    "pull_model": "osediff_video.workflow.models.listing",
+    "read_frame": "osediff_video.workflow.inspect.probe",
+    "read_preset": "osediff_video.planning.presets",
     "restore": "osediff_video.workflow.restore.batch",
-    "still": "osediff_video.workflow.still",
-    "summarize": "osediff_video.workflow.summary",
+    "still": "osediff_video.workflow.preview.still",
+    "summarize": "osediff_video.workflow.inspect.summary",
     "unfinished_frames": "osediff_video.job.folder",
     "upscale": "osediff_video.api",
     "upscale_frames": "osediff_video.api",
     "upscale_image": "osediff_video.api",
-    "verify_model": "osediff_video.workflow.model_check.verdict",
+    "verify_model": "osediff_video.workflow.models.verdict",
 }
 
 

@@ -15,26 +15,21 @@ from osediff_video.flow.estimate import Estimator, count_flow_threads
 from osediff_video.job.folder import Job
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.yuv import sampling_of
-from osediff_video.options import VideoOptions
-from osediff_video.plan import VideoPlan
-from osediff_video.resolve.job import resolve_job
-from osediff_video.runner.analysis import Analysis
-from osediff_video.runner.chroma_shift import build_chroma_shift
-from osediff_video.runner.damage_tracker import create_tracker
-from osediff_video.runner.fading import create_fading_tracker
-from osediff_video.runner.pipeline import Pipeline
-from osediff_video.runner.prompts import prepare_prompts
+from osediff_video.options.video import VideoOptions
+from osediff_video.pipeline.analysis import Analysis
+from osediff_video.pipeline.chroma_shift import build_chroma_shift
+from osediff_video.pipeline.damage_tracker import create_tracker
+from osediff_video.pipeline.fading import create_fading_tracker
+from osediff_video.pipeline.pipeline import Pipeline
+from osediff_video.pipeline.prompts import prepare_prompts
+from osediff_video.planning.plan import VideoPlan
+from osediff_video.planning.resolve import resolve_job
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.shots.prompts import ScenePrompts
 from osediff_video.shots.scenes import Scenes
 from osediff_video.stage import Stage
-from osediff_video.stages.blend import Blend
 from osediff_video.stages.clips import Clips
 from osediff_video.stages.deinterlace import Deinterlace, uses_network
-from osediff_video.stages.detail.anchors import Anchors
-from osediff_video.stages.detail.carry import Carry
-from osediff_video.stages.detail.live import LiveDetail
-from osediff_video.stages.detail.stage import Detail
 from osediff_video.stages.faces.build import build_image_faces, build_video_faces
 from osediff_video.stages.film.build import build_film_repairs
 from osediff_video.stages.film.stabilize import Stabilize
@@ -46,16 +41,21 @@ from osediff_video.stages.pace import Pace
 from osediff_video.stages.per_scene import build_per_scene
 from osediff_video.stages.pictures import Pictures
 from osediff_video.stages.prefilter import Prefilter
+from osediff_video.stages.recurrent.live import LiveRestore
+from osediff_video.stages.recurrent.stage import Restore
 from osediff_video.stages.resize import Resize
-from osediff_video.stages.restore.live import LiveRestore
-from osediff_video.stages.restore.stage import Restore
 from osediff_video.stages.restore_color import RestoreColor
 from osediff_video.stages.tape.dedot import Dedot
 from osediff_video.stages.temporal.anchors import LinkedAnchors
+from osediff_video.stages.temporal.blend import Blend
+from osediff_video.stages.temporal.carry import Carry
 from osediff_video.stages.temporal.filter import TemporalFilter
 from osediff_video.stages.temporal.latent import LatentBlend
 from osediff_video.stages.temporal.links import LinkFrames
 from osediff_video.stages.temporal.live import LiveFilter
+from osediff_video.stages.upscale.anchors import Anchors
+from osediff_video.stages.upscale.live import LiveDetail
+from osediff_video.stages.upscale.stage import Detail
 
 
 def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts | None = None) -> list[Stage]:

@@ -9,8 +9,8 @@ from contextvars import ContextVar
 from itertools import islice
 from typing import TypeVar
 
-from image_core.activity import ACTIVITY, get_activity
 from image_core.errors import MediaError
+from image_core.reporting.activity import ACTIVITY, get_activity
 
 S = TypeVar("S")
 T = TypeVar("T")

@@ -104,7 +104,7 @@ def tiny_weights(tiny_base, tmp_path_factory):
 
 @pytest.fixture(scope="session")
 def tiny_bundle(tiny_base, tiny_weights, tmp_path_factory):
-    from image_core.models.official import import_official
+    from image_core.models.importers.osediff import import_official
 
     return import_official(tiny_base, tiny_weights, tmp_path_factory.mktemp("bundles") / "tiny", merge=False)
 
@@ -120,7 +120,7 @@ def tiny_ram(tmp_path_factory):
 @pytest.fixture(scope="session")
 def tagging_bundle(tiny_base, tiny_weights, tiny_ram, tmp_path_factory):
     """As `tiny_bundle`, merged, in half precision and with a tagger."""
-    from image_core.models.official import Ingredients, make_bundle
+    from image_core.models.importers.osediff import Ingredients, make_bundle
 
     parts = Ingredients(tiny_base, tiny_weights, tagger=tiny_ram / "ram_swin_large_14m.pth", dape=tiny_ram / "DAPE.pth")
     return make_bundle(parts, tmp_path_factory.mktemp("bundles") / "tagging", merge=True, half=True)

@@ -15,8 +15,8 @@ from numpy.typing import ArrayLike, NDArray
 from PIL import Image
 
 import osediff_video
-from image_core.arguments import check_argument
 from image_core.errors import MediaError
+from image_core.options.arguments import check_argument
 from osediff_video import AsPublished, Encoding, Listener, Runner, Task, UpscaleOptions, VideoOptions
 from tests.support.media_files import sample_image, write_video
 from tests.test_docs import DOCS, ROOT, blocks, read

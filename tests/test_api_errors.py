@@ -8,8 +8,8 @@ import pytest
 
 from osediff_video import OseDiffError, OutputError, UpscaleOptions, upscale_image
 from osediff_video.api.errors import naming_arguments
+from osediff_video.files.target import TargetExistsError
 from osediff_video.sources.folder import DamagedFrameError
-from osediff_video.target import TargetExistsError
 
 
 @pytest.mark.parametrize(

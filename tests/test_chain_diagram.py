@@ -5,8 +5,8 @@ import re
 import pytest
 
 from osediff_video import Stage, UpscaleOptions, VideoOptions, chain, load_upscaler
-from osediff_video.options import Order
-from osediff_video.plan import plan_video
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stages.faces import build as faces
 from osediff_video.stages.per_scene import PerScene

@@ -16,9 +16,10 @@ from PIL import Image
 
 from cli.main import COMMANDS, cli
 from docs.make_gallery.comparisons import COMPARISONS
-from image_core.community.catalogue import entries
-from image_core.community.install import write_bundle
-from image_core.models import catalogue, faces
+from image_core.models import catalogue
+from image_core.models.download import faces
+from image_core.models.download.community import write_bundle
+from image_core.networks.community.catalogue import entries
 from tests.commands.test_restore_again import keep_both
 from tests.image_core.test_models import published  # noqa: F401 - a fixture
 from tests.image_core.test_tiny_decoder import write_tiny

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from osediff_video.processes.pool import PROGRAM
+from osediff_video.run.processes.pool import PROGRAM
 
 pytestmark = pytest.mark.integration
 
@@ -41,5 +41,7 @@ def test_a_command_asks_for_huge_pages_and_lifts_pillows_limit():
 
 def test_a_worker_process_does_so_before_its_first_message():
     stop = f"{PRINT_SETTINGS}\nos._exit(0)"
-    code = f"import osediff_video.processes.worker as w; w.read_messages = lambda *_: exec({stop!r}, {{}})\n{PROGRAM}"
+    code = (
+        f"import osediff_video.run.processes.worker as w; w.read_messages = lambda *_: exec({stop!r}, {{}})\n{PROGRAM}"
+    )
     assert run_python("-c", code, *sys.path).stderr.split() == ["1", "None", "False"]

@@ -12,11 +12,11 @@ from types import SimpleNamespace
 import pytest
 from PIL import Image
 
-from image_core.models import faces
 from image_core.models.catalogue import find_model, install_bundle
-from image_core.models.downloads import pull
+from image_core.models.download import faces
+from image_core.models.download.pull import pull
+from image_core.models.importers.osediff import add_tagger, import_official
 from image_core.models.mixing import mix_models
-from image_core.models.official import add_tagger, import_official
 from image_core.storage import permissions
 from osediff_video import restore, upscale, upscale_image
 from osediff_video.job.ownership import claim_folder

@@ -17,7 +17,7 @@ from cli.main import cli
 from cli.web_ui.entries import read_entry
 from cli.web_ui.memory import Memory
 from osediff_video import read_preset
-from osediff_video.resolve.job import resolve_job
+from osediff_video.planning.resolve import resolve_job
 from osediff_video.workflow.restore.settings import Settings
 from tests.releases.list_names import list_commands, list_json_keys, list_models, list_python_names, list_recipe_keys
 from tests.releases.write_finished import COMMANDS

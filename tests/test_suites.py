@@ -12,7 +12,7 @@ pytest_plugins = ["pytester"]
 
 TESTS = """
 import subprocess, sys, pytest
-from osediff_video.runner.pipeline import Pipeline
+from osediff_video.pipeline.pipeline import Pipeline
 
 def test_plain(): pass
 def test_process(): subprocess.run([sys.executable, "-c", ""])

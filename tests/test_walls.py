@@ -35,8 +35,8 @@ HEAVY = {
 }
 
 
-OPEN_TO_ALL = ("image_core.storage.locks", "image_core.storage.files", "image_core.migrations.model_names")
-"""Locks, atomic writing, and the names of models in stored settings."""
+OPEN_TO_ALL = ("image_core.storage.locks", "image_core.storage.files")
+"""Locks and atomic writing, which know nothing of the project."""
 
 
 def imports(tree: ast.AST, but: tuple[str, ...] = ()) -> set[str]:
@@ -87,16 +87,22 @@ def test_the_page_goes_through_the_public_door_and_only_its_command_knows_it():
     for path in sources("cli/web_ui"):
         inner = {module for module in imported_modules(path) if (module or "").startswith(("osediff_video.", "cli"))}
         inner = {module for module in inner if not module.startswith("cli.web_ui")}
+        inner -= {"osediff_video.migrations.model_names"}
         # they only format text
-        inner -= {"cli.model_speeds", "cli.units", "osediff_video.quoting", "osediff_video.model_labels"}
+        inner -= {
+            "cli.model_speeds",
+            "cli.units",
+            "osediff_video.options.quoting",
+            "osediff_video.options.model_labels",
+        }
         assert not inner, f"{path.relative_to(ROOT)} imports {inner}"
     for path in COMMANDS:
         assert path.name == "gui.py" or not any("web_ui" in name for name in reached_from(path)), path
 
 
 OPEN_TO_TRAINING = (
-    "media", "flow", "fields", "metrics", "suffixes", "litter", "quoting", "options", "images.image_file",
-    "sources.interlacing", "shots.edits", "job.awake", "stages.interpolation",
+    "media", "flow", "metrics", "files", "options", "images.image_file", "sources.interlacing", "shots.edits",
+    "job.awake", "stages.interpolation", "migrations.weights",
 )  # fmt: skip
 """Training reads and judges files as upscaling does, but runs no job."""
 
@@ -110,76 +116,64 @@ def test_train_reaches_into_video_only_to_read_and_measure():
             assert not (module or "").startswith("osediff_video") or f"{module}.".startswith(allowed), (path, module)
 
 
-VIDEO_LAYERS = [
-    "suffixes quoting model_labels disc types encoding parsing prefetch progress search_path litter",
-    "target stage flow color",
-    "warmup fields metadata placing",
-    "images",
-    "media",
-    "video_options",
-    "options",
-    "shots metrics planes",
-    "sources",
-    "migrations",
-    "resolve",
-    "stages",
-    "output_format",
-    "other_streams",
-    "plan",
-    "job",
-    "runner",
-    "chain",
-    "processes",
-    "missing_segments frame_trial",
-    "run",
-    "api",
-    "workflow",
-    "farm",
-    "__init__ __main__",
-]
-"""The modules and folders of osediff_video from the bottom up. Each imports only from the layers below its own."""
+LAYERS = {
+    "image_core": [
+        "errors reporting color step",
+        "options storage images lora",
+        "device kinds autoencoder",
+        "migrations unets",
+        "bundle generator",
+        "kernel",
+        "networks",
+        "prompts",
+        "models",
+        "engines",
+        "upscalers pipeline_images",
+        "pipeline",
+        "__init__",
+    ],
+    "osediff_video": [
+        "files types options prefetch search_path",
+        "flow color metadata stage",
+        "images shots warmup",
+        "media metrics",
+        "sources planes",
+        "stages migrations",
+        "planning",
+        "job",
+        "pipeline",
+        "chain",
+        "run",
+        "api",
+        "workflow",
+        "__init__ __main__",
+    ],
+}
+"""The folders and modules of a package from the bottom up. Each imports only from the layers below its own."""
 
 
 def imported_modules(path):
     return {node.module for node in ast.walk(parsed(path)) if isinstance(node, ast.ImportFrom)}
 
 
-CORE_LAYERS = [
-    "activity arguments callbacks errors remarks option_spec needs options capabilities images color storage kinds "
-    "controls objections step migrations.bundles",
-    "device bundle architecture autoencoder generator pisa_sr unets lora perceptual models.identity",
-    "kernel prompts seedvr2",
-    "local_strength compact.doubler compact.shape compact.patches compact.estimator compact.weights engines.interface",
-    "compact vulkan engines.choice engines.tuned",
-    "models community",
-    "engines",
-    "upscalers compact.upscaler compact.images",
-    "migrations pipeline pipeline_images __init__",
-]
-"""The folders of image_core from the bottom up, and the files that lie below their folder."""
+def list_arrows(folder):
+    """Return what each entry of a folder imports of the others. A subfolder counts as one, with all that is in it."""
+    depth = len(folder.relative_to(ROOT).parts)
+    arrows = {}
+    for path in folder.rglob("*.py"):
+        own = path.relative_to(folder).parts[0].removesuffix(".py")
+        inside = [name for name in list_imported(path) if folder in MODULES[name].parents]
+        imported = {f"{name}.__init__".split(".")[depth] for name in inside}
+        arrows[own] = arrows.get(own, set()) | imported - {own}
+    return arrows
 
 
-def core_layer(module):
-    height = {name: number for number, layer in enumerate(CORE_LAYERS) for name in layer.split()}
-    parts = module.split(".")[1:]
-    return height.get(".".join(parts[:2]), height[parts[0]])
-
-
-def test_no_import_points_up_in_image_core():
-    for name, path in MODULES.items():
-        if name.startswith("image_core."):
-            imported = {other for other in imported_modules(path) if other.startswith("image_core.")}
-            upwards = {other for other in imported if core_layer(other) > core_layer(name)}
-            assert not upwards, f"{path.relative_to(ROOT)} imports {upwards}"
-
-
-def test_no_import_points_up_in_osediff_video():
-    layer = {name: number for number, names in enumerate(VIDEO_LAYERS) for name in names.split()}
-    for path in sources("osediff_video"):
-        own = path.relative_to(ROOT).parts[1].removesuffix(".py")
-        imported = {f"{m}.__init__".split(".")[1] for m in imported_modules(path) if m.startswith("osediff_video")}
-        upwards = {name for name in imported - {own} if layer[name] >= layer[own]}
-        assert not upwards, f"{path.relative_to(ROOT)} imports {upwards}"
+@pytest.mark.parametrize("package", LAYERS)
+def test_no_import_points_up(package):
+    rank = {name: number for number, layer in enumerate(LAYERS[package]) for name in layer.split()}
+    arrows = list_arrows(ROOT / package)
+    assert rank.keys() == arrows.keys()
+    assert not [(own, other) for own in arrows for other in arrows[own] if rank[other] >= rank[own]]
 
 
 FLOORS = {
@@ -196,7 +190,7 @@ FLOORS = {
     "osediff_video/media/reading": [
         "image_core",
         "osediff_video.types",
-        "osediff_video.suffixes",
+        "osediff_video.files.suffixes",
         "osediff_video.media",
     ],
 }
@@ -225,8 +219,9 @@ def test_folders_beside_each_other_do_not_know_each_other(folder, unknown):
         assert not known, f"{path.relative_to(ROOT)} imports {known}"
 
 
-def reached_from(path):
-    """Modules that a file imports anywhere, or names in a string for `import_module`."""
+@cache
+def list_imported(path):
+    """Return our modules that a file imports anywhere, also for type checking."""
     names = set()
     for node in ast.walk(parsed(path)):
         if isinstance(node, ast.Import):
@@ -234,9 +229,14 @@ def reached_from(path):
         elif isinstance(node, ast.ImportFrom):
             inner = {f"{node.module}.{alias.name}" for alias in node.names}
             names |= {name if name in MODULES else node.module for name in inner}
-        elif isinstance(node, ast.Constant) and isinstance(node.value, str) and "." in node.value:
-            names.add(node.value.partition(":")[0])
     return names & MODULES.keys()
+
+
+def reached_from(path):
+    """Return our modules that a file imports, or names in a string for `import_module`."""
+    texts = [node.value for node in ast.walk(parsed(path)) if isinstance(node, ast.Constant)]
+    named = {text.partition(":")[0] for text in texts if isinstance(text, str) and "." in text}
+    return list_imported(path) | (named & MODULES.keys())
 
 
 def test_modules_import_each_other_in_no_circle():
@@ -247,16 +247,11 @@ def test_modules_import_each_other_in_no_circle():
     assert not in_circles(arrows)
 
 
-@pytest.mark.parametrize("package", ["train", "cli"])
-def test_folders_import_each_other_in_no_circle(package):
-    """A folder counts as one, with all that is in it: what it imports never comes back to it."""
-    arrows: dict[str, set[str]] = {}
-    for path in sources(package):
-        if path != ROOT / package / "__init__.py":  # the door knows all
-            own = path.relative_to(ROOT / package).parts[0].removesuffix(".py")
-            imported = {name.split(".")[1] for name in imported_modules(path) if (name or "").startswith(f"{package}.")}
-            arrows[own] = arrows.get(own, set()) | imported - {own}
-    assert not in_circles(arrows)
+@pytest.mark.parametrize("package", PACKAGES)
+def test_no_two_folders_import_each_other(package):
+    for folder in {path.parent for path in sources(package)}:
+        arrows = list_arrows(folder) | {"__init__": set()}  # it may export what its neighbours define
+        assert not in_circles(arrows), folder
 
 
 def in_circles(arrows: dict[str, set[str]]) -> list[str]:

@@ -12,16 +12,16 @@ from torch import Tensor
 
 from image_core.autoencoder import LiteAutoencoder
 from image_core.bundle import COMPACT_FILES, Bundle, BundleConfig, inherit_description, save_config
-from image_core.compact.export import write_compact
-from image_core.compact.network import CompactNetwork
-from image_core.compact.weights import RESTORATION
 from image_core.errors import OseDiffError, OutputError, RecipeError
 from image_core.kinds import CASCADE, CONTROLS, LITE
 from image_core.migrations.bundles import describe_by_name
 from image_core.models.catalogue import find_model
-from image_core.models.official import import_official
-from image_core.models.official_layout import OfficialWeights, write_official
+from image_core.models.importers.osediff import import_official
+from image_core.models.importers.osediff_layout import OfficialWeights, write_official
 from image_core.models.write_bundle import write_bundle
+from image_core.networks.compact.export import write_compact
+from image_core.networks.compact.network import CompactNetwork
+from image_core.networks.compact.weights import RESTORATION
 from image_core.storage.permissions import staging_folder
 from train.card import choose_name, provenance
 from train.data.shots.doubled import find_doubler

@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from image_core.errors import CheckpointError
-from image_core.models.base import check_base
+from image_core.models.importers.base import check_base
 from train.data.files import find_sources
 from train.data.tuning.sources import open_sources
 from train.settings.data import DataConfig

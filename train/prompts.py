@@ -8,7 +8,7 @@ import torch
 from torch import Tensor
 
 from image_core.errors import CheckpointError, RecipeError
-from image_core.models import downloads
+from image_core.models.download import pull as downloads
 from image_core.models.published import TAGGER
 from image_core.prompts.ram import RAM_FILE, read_ram
 from image_core.prompts.tagger import TAG_LIST, THRESHOLDS, Tagger

@@ -8,9 +8,9 @@ import torch
 from torch import Tensor, nn
 
 from image_core.errors import RecipeError
-from image_core.models import vgg16
-from image_core.models.base import load_unet, read_alpha_bars
-from image_core.perceptual import Perceptual, load_lpips, locate_in_torch_cache
+from image_core.models.download import vgg16
+from image_core.models.importers.base import load_unet, read_alpha_bars
+from image_core.networks.perceptual import Perceptual, load_lpips, locate_in_torch_cache
 from image_core.storage.tensors import read_safetensors
 from train.batch import Batch
 from train.data.samples import training_images

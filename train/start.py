@@ -12,11 +12,11 @@ from image_core.errors import RecipeError
 from image_core.generator import Generator, KLAutoencoder
 from image_core.kinds import CASCADE, LITE
 from image_core.lora import RANK, adaptable, add_lora, vae_targets
-from image_core.models.adapters import list_unet_layers
-from image_core.models.base import check_base, load_unet, load_vae
 from image_core.models.catalogue import find_model
+from image_core.models.importers.adapters import list_unet_layers
+from image_core.models.importers.base import check_base, load_unet, load_vae
+from image_core.models.importers.osediff_layout import read_official
 from image_core.models.load_generator import load_generator
-from image_core.models.official_layout import read_official
 from image_core.unets.conv import ConvUNet
 from train.networks.adapters import UNET_PREFIX, VAE_PREFIX, adapters_below, set_adapters
 from train.networks.lite import BlockLatent, build_generator, build_unet, start_from_blocks, start_from_input

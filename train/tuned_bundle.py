@@ -12,8 +12,8 @@ from torch import Tensor
 
 from image_core.autoencoder import LiteAutoencoder
 from image_core.bundle import Bundle, new_bundle, write_config
-from image_core.compact.weights import CLEAN
 from image_core.models.write_bundle import write_network
+from image_core.networks.compact.weights import CLEAN
 from train.settings.recipe import Recipe
 from train.stages.tuning import check_scale, find_tunable, load_start
 from train.state import load_partial

@@ -8,7 +8,7 @@ from torch import Tensor, nn
 
 from image_core.errors import CheckpointError
 from image_core.images import crop, pad_to_multiple, to_images
-from image_core.perceptual import load_lpips
+from image_core.networks.perceptual import load_lpips
 from osediff_video.metrics.image import luma, psnr, ssim
 
 SHOWN = 4

@@ -15,11 +15,11 @@ import torch
 from safetensors.torch import save_file
 
 from benchmarks.support.stamp import ESTIMATORS, KEY, Scope, digest, stamp
-from image_core.community.catalogue import MAIN, entries
-from image_core.community.install import write_bundle
 from image_core.images import ImageArray, resize_bicubic
 from image_core.models.catalogue import models_folder
-from image_core.options import UpscaleOptions
+from image_core.models.download.community import write_bundle
+from image_core.networks.community.catalogue import MAIN, entries
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import Upscaler
 from osediff_video.workflow.bench.peers import read_network

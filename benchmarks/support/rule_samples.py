@@ -15,7 +15,7 @@ from benchmarks.support.bar_sets import Sample
 from benchmarks.support.encoded_clips import CLIPS, decoded, ground_truth, planes, scaled
 from image_core.prompts.written import load_reader
 from osediff_video import Encoding, Upscaler, VideoOptions, VideoPlan, upscale, upscale_frames
-from osediff_video.runner.damage import find_damage
+from osediff_video.pipeline.damage import find_damage
 from osediff_video.sources.open import open_source
 
 Scores = dict[str, float]

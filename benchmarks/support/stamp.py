@@ -5,10 +5,10 @@ from dataclasses import fields
 from pathlib import Path
 from typing import Any, Literal
 
-from image_core.compact.weights import ESTIMATOR_FILE
 from image_core.models.catalogue import EMBEDDED, find_model
 from image_core.models.identity import weights_digest
-from image_core.options import UpscaleOptions
+from image_core.networks.compact.weights import ESTIMATOR_FILE
+from image_core.options.upscale import UpscaleOptions
 from image_core.storage.files import sha256
 from osediff_video.job.manifest import DEFAULTS, UNDECISIVE
 from osediff_video.migrations.settings import BEFORE_IT_EXISTED
@@ -16,10 +16,10 @@ from osediff_video.migrations.settings import BEFORE_IT_EXISTED
 ROOT = Path(__file__).parents[2]
 KEY, EXTERNAL = "measured_with", "external"
 AUXILIARY = {
-    "small_faces": ROOT / "image_core/local_strength/small_faces.safetensors",
-    "small_print": ROOT / "image_core/local_strength/small_print.safetensors",
+    "small_faces": ROOT / "image_core/networks/local_strength/small_faces.safetensors",
+    "small_print": ROOT / "image_core/networks/local_strength/small_print.safetensors",
     "estimator": ESTIMATOR_FILE,
-    "photo_estimator": ROOT / "image_core/compact/photo_estimator.safetensors",
+    "photo_estimator": ROOT / "image_core/networks/compact/photo_estimator.safetensors",
 }
 """Networks that are no part of a model's identity."""
 

@@ -4,9 +4,9 @@ from collections.abc import Sequence
 from itertools import zip_longest
 from pathlib import Path
 
-from image_core.option_spec import OptionSpec
-from osediff_video.options import option_specs
-from osediff_video.suffixes import PIPE, is_photo, is_video
+from image_core.options.spec import OptionSpec
+from osediff_video.files.suffixes import PIPE, is_photo, is_video
+from osediff_video.options.specs import option_specs
 
 BARE = {spec.flag: spec for spec in option_specs() if spec.bare is not None}
 

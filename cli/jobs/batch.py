@@ -8,7 +8,7 @@ import click
 from click.core import ParameterSource
 
 from image_core.device.own_process import setting_up
-from osediff_video.quoting import join_arguments
+from osediff_video.options.quoting import join_arguments
 from osediff_video.workflow.batch.task import Outcome, Task
 
 if TYPE_CHECKING:

@@ -16,13 +16,13 @@ from cli.jobs.progress import ImageProgress, VideoPrinter, create_video_printer
 from cli.printing import say, write
 from cli.units import clock, format_count, format_duration
 from cli.verbosity import create_reporter
-from image_core.remarks import add_prefix
+from image_core.reporting.remarks import add_prefix
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
 
 if TYPE_CHECKING:
-    from osediff_video.run import Progress
-    from osediff_video.workflow.hours import Hours
+    from osediff_video.types.progress import Progress
+    from osediff_video.workflow.batch.hours import Hours
 
 FINISHED = "finished before"
 MOST_NAMES = 5

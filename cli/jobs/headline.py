@@ -5,17 +5,17 @@ from typing import TYPE_CHECKING
 
 import click
 
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 
 if TYPE_CHECKING:
-    from osediff_video.plan import VideoPlan
-    from osediff_video.workflow.summary import Summary
+    from osediff_video.planning.plan import VideoPlan
+    from osediff_video.workflow.inspect.summary import Summary
 
 
 def size_warning(plan: "VideoPlan") -> list[str]:
     """Return a warning if a scale factor leads past 4K, else nothing."""
-    from osediff_video.parsing import AUTO_SIZE, parse_size
-    from osediff_video.workflow.summary import is_above_4k
+    from osediff_video.options.parsing import AUTO_SIZE, parse_size
+    from osediff_video.workflow.inspect.summary import is_above_4k
 
     if plan.options.effective_size is not None or not is_above_4k(plan):
         return []

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from osediff_video.parsing import AUTO_SIZE, parse_size
+from osediff_video.options.parsing import AUTO_SIZE, parse_size
 
 HUGE_PIXELS = 40e6
 """More than an 8K screen shows."""

@@ -7,8 +7,8 @@ import click
 
 from cli.jobs.wildcards import matching
 from cli.printing import say
+from osediff_video.files.suffixes import IMAGES
 from osediff_video.sources.kinds import left_out, without_litter
-from osediff_video.suffixes import IMAGES
 from osediff_video.workflow.batch.walk import Found, walk
 
 

@@ -8,8 +8,8 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from types import FrameType
 
-from osediff_video.options import Order
-from osediff_video.suffixes import PIPE, split_pattern
+from osediff_video.files.suffixes import PIPE, split_pattern
+from osediff_video.planning.order import Order
 
 GRACE_S = 2.0
 """Ctrl-C pressed again within this time is the same wish; later it means that stopping takes too long."""

@@ -24,7 +24,7 @@ class Library:
         if self.naming != "media-server":
             return tasks
 
-        from osediff_video.workflow.library import name_version
+        from osediff_video.workflow.batch.library import name_version
 
         named = []
         taken = set[Path]()
@@ -41,7 +41,7 @@ class Library:
 
 def note_flat_folders(folders: set[Path]) -> None:
     """Report folders in which a media server would list a result as a second film."""
-    from osediff_video.workflow.media_server import groups_versions
+    from osediff_video.workflow.batch.media_server import groups_versions
 
     if flat := sorted(str(folder) for folder in folders if folder.is_dir() and not groups_versions(folder)):
         say(
@@ -53,7 +53,7 @@ def note_flat_folders(folders: set[Path]) -> None:
 def pop_library(values: dict[str, Any]) -> Library:
     """Take out of `values` what `library_options` added to it; --background holds from here on."""
     if values.pop("background"):
-        from osediff_video.workflow.library import stay_behind_others
+        from osediff_video.workflow.batch.library import stay_behind_others
 
         stay_behind_others()
     return Library(values.pop("only_below"), values.pop("between"), values.pop("naming", "size"))

@@ -9,9 +9,9 @@ import click
 
 from cli.jobs.typed import NumberRange, number_words
 from image_core.errors import MediaError
-from osediff_video.parsing import parse_size
-from osediff_video.quoting import join_arguments
-from osediff_video.suffixes import PIPE, is_pattern
+from osediff_video.files.suffixes import PIPE, is_pattern
+from osediff_video.options.parsing import parse_size
+from osediff_video.options.quoting import join_arguments
 
 SYNONYMS = {
     "--size": ("--resolution", "--res", "--width", "--height"),

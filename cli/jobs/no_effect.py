@@ -12,8 +12,8 @@ import click
 from click.core import ParameterSource
 
 from cli.jobs.typed import names_folder
-from osediff_video.options import option_specs
-from osediff_video.suffixes import PIPE, is_image, is_pattern, is_photo
+from osediff_video.files.suffixes import PIPE, is_image, is_pattern, is_photo
+from osediff_video.options.specs import option_specs
 
 Values = Mapping[str, Any]
 Rule = tuple[str, Callable[[Values], object], str]
@@ -44,7 +44,7 @@ def is_one_image(values: Values) -> bool:
     if source is None or "at_s" in values or not (is_photo(source) and source.is_file()):
         return False
 
-    from osediff_video.workflow.probe import is_single_image
+    from osediff_video.workflow.inspect.probe import is_single_image
 
     return is_single_image(source)
 

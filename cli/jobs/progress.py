@@ -15,17 +15,18 @@ from cli.jobs.headline import bytes_of, hints, size_warning
 from cli.printing import has_terminal, printable, show_progress
 from cli.units import clock, format_count
 from cli.verbosity import create_reporter
-from image_core.remarks import Remark, add_prefix
-from osediff_video.progress import QUICK_IMAGE_S
+from image_core.reporting.remarks import Remark, add_prefix
+from osediff_video.types.progress import QUICK_IMAGE_S
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.task import Outcome, Task
 
 if TYPE_CHECKING:
-    from osediff_video.farm.planning import Planned
-    from osediff_video.farm.segment_range import SegmentRange
-    from osediff_video.plan import VideoPlan
-    from osediff_video.run import Progress, Result
-    from osediff_video.workflow.summary import Summary
+    from osediff_video.planning.plan import VideoPlan
+    from osediff_video.run.video import Result
+    from osediff_video.types.progress import Progress
+    from osediff_video.workflow.cluster.planning import Planned
+    from osediff_video.workflow.cluster.segment_range import SegmentRange
+    from osediff_video.workflow.inspect.summary import Summary
 
 
 class ImageProgress:
@@ -73,7 +74,7 @@ class VideoPrinter(Listener):
 
     def print_headline(self, planned: Outcome) -> "Summary":
         """Print what goes in and what comes out, with the model if it is known."""
-        from osediff_video.workflow.summary import summarize
+        from osediff_video.workflow.inspect.summary import summarize
 
         assert planned.plan is not None
         self.show_size(planned)

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from osediff_video.quoting import join_arguments
+from osediff_video.options.quoting import join_arguments
 from osediff_video.workflow.restore import redo
 from osediff_video.workflow.restore.matching import find_root
 

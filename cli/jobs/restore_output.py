@@ -14,8 +14,8 @@ from cli.printing import say, write
 from cli.units import clock, format_count
 from cli.verbosity import create_reporter
 from image_core.models.catalogue import advise_best
-from image_core.remarks import Remark
-from osediff_video.quoting import join_arguments
+from image_core.reporting.remarks import Remark
+from osediff_video.options.quoting import join_arguments
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Task
 from osediff_video.workflow.restore.settings import DEFAULT_MODEL

@@ -10,11 +10,8 @@ from cli.jobs.typed import names_folder
 from cli.jobs.wildcards import matching
 from cli.printing import say
 from image_core.errors import MediaError
-from osediff_video.disc import disc_advice, refuse_disc
-from osediff_video.options import VideoOptions
-from osediff_video.sources.kinds import kind_of, left_out, list_visible, without_litter
-from osediff_video.sources.names import resolved_label
-from osediff_video.suffixes import (
+from osediff_video.files.disc_images import disc_advice, refuse_disc
+from osediff_video.files.suffixes import (
     CONTAINERS,
     FRAME_NAMES,
     PIPE,
@@ -25,7 +22,10 @@ from osediff_video.suffixes import (
     is_photo,
     split_pattern,
 )
-from osediff_video.target import create_folder, default_target, result_name
+from osediff_video.files.target import create_folder, default_target, result_name
+from osediff_video.options.video import VideoOptions
+from osediff_video.sources.kinds import kind_of, left_out, list_visible, without_litter
+from osediff_video.sources.names import resolved_label
 from osediff_video.workflow.batch.naming import separate_targets
 from osediff_video.workflow.batch.walk import Found, walk
 

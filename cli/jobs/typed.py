@@ -8,7 +8,7 @@ from urllib.parse import unquote, urlsplit
 
 import click
 
-from osediff_video.suffixes import is_media
+from osediff_video.files.suffixes import is_media
 
 
 def number_words(value: Any) -> Any:

@@ -5,7 +5,7 @@ from typing import Any
 
 import click
 
-from osediff_video.parsing import parse_segments, parse_time
+from osediff_video.options.parsing import parse_segments, parse_time
 
 
 class Time(click.ParamType):

@@ -10,11 +10,11 @@ from cli.jobs.progress import VideoPrinter, create_video_printer
 from cli.printing import say
 from cli.verbosity import create_reporter
 from image_core.errors import OseDiffError
-from osediff_video.farm.options import FarmOptions
 from osediff_video.workflow.batch.task import Outcome, Task
+from osediff_video.workflow.cluster.options import FarmOptions
 
 if TYPE_CHECKING:
-    from osediff_video.run import Progress
+    from osediff_video.types.progress import Progress
     from osediff_video.workflow.batch.models import ModelCache
     from osediff_video.workflow.batch.runner import Runner
 
@@ -47,7 +47,7 @@ class FarmPrinter(Printer):
 
 def by_workers(runner: "Runner", tasks: list[Task], farm: FarmOptions) -> None:
     """Let workers upscale the videos. Raises OseDiffError where no worker can work."""
-    from osediff_video.farm.batch import upscale_batch
+    from osediff_video.workflow.cluster.batch import upscale_batch
 
     try:
         upscale_batch(runner, tasks, farm)
@@ -58,8 +58,8 @@ def by_workers(runner: "Runner", tasks: list[Task], farm: FarmOptions) -> None:
 
 def by_segments(task: Task, models: "ModelCache", segments: range, mixed: bool, as_json: bool) -> None:
     """Make some segments of a job that `plan` has split. Raises OseDiffError."""
-    from osediff_video.farm.segment_range import make_range
     from osediff_video.workflow.batch.videos import describe_plan, load_job_model
+    from osediff_video.workflow.cluster.segment_range import make_range
 
     printer = create_video_printer(task.source, as_json)
     model = load_job_model(task, models, create_reporter())

@@ -8,7 +8,7 @@ from cli.help import OUTPUT, command, option
 from cli.jobs.sources import in_folder
 from cli.models.options import BUNDLE, HERE, PARTS, bundle_options
 from cli.printing import say
-from osediff_video.quoting import quote_argument
+from osediff_video.options.quoting import quote_argument
 
 
 @command("import")
@@ -76,10 +76,10 @@ def import_model(
 
     require_torch("models import")
 
-    from image_core.models.base_formats import check_base_folder
     from image_core.models.catalogue import models_folder
-    from image_core.models.downloads import find_base
-    from image_core.models.importing import import_files, recognize_files
+    from image_core.models.download.pull import find_base
+    from image_core.models.importers.base_formats import check_base_folder
+    from image_core.models.importers.detect import import_files, recognize_files
 
     if base:
         check_base_folder(base)

@@ -15,7 +15,7 @@ from image_core.errors import ModelNotFoundError
 
 if TYPE_CHECKING:
     from image_core.bundle import Bundle
-    from image_core.community.catalogue import Entry
+    from image_core.networks.community.catalogue import Entry
 
 
 @command()
@@ -34,12 +34,12 @@ def pull(name: str, tagger: bool, offline: bool, output: Path | None, merge: boo
     """
     from huggingface_hub.utils import disable_progress_bars
 
-    from image_core.community.catalogue import entries
     from image_core.device.installation import require_torch
-    from image_core.models import faces, vgg16
     from image_core.models.catalogue import EMBEDDED, TIERS, models_folder
-    from image_core.models.downloads import pull as pull_model
+    from image_core.models.download import faces, vgg16
+    from image_core.models.download.pull import pull as pull_model
     from image_core.models.published import KNOWN
+    from image_core.networks.community.catalogue import entries
 
     if not has_terminal():
         disable_progress_bars()
@@ -76,7 +76,7 @@ def pull(name: str, tagger: bool, offline: bool, output: Path | None, merge: boo
 def pull_entry(entry: "Entry", target: Path, offline: bool) -> "Bundle":
     say(f"{entry.title} by {entry.author}, {entry.page}")
     say(f"licence: {entry.terms}")
-    from image_core.community.install import install
+    from image_core.models.download.community import install
 
     for file in () if offline or target.exists() else entry.files.values():
         say(f"downloading {naturalsize(file.download_bytes)} from {file.url}")
@@ -89,8 +89,8 @@ def pull_entry(entry: "Entry", target: Path, offline: bool) -> "Bundle":
 @option(BUNDLE, "--yes", is_flag=True, help="Do not ask first.")
 def remove(name: str, yes: bool) -> None:
     """Delete the model NAME, which you pulled or imported, from this machine."""
-    from image_core.models import faces
     from image_core.models.catalogue import models_folder, remove_model
+    from image_core.models.download import faces
 
     folder = faces.get_folder() if faces.is_named(name) else models_folder() / name
     if not yes:

@@ -25,10 +25,10 @@ TIER_ROWS = {
 def list_models() -> None:
     """Show what each model is for, its scale, size, speed and licence: those installed, then those to download."""
     from image_core.device.installation import is_small, pip_install
-    from image_core.models import faces
     from image_core.models.catalogue import models_folder
+    from image_core.models.download import faces
     from image_core.models.published import KNOWN
-    from osediff_video.workflow.models import list_models as listed
+    from osediff_video.workflow.models.listing import list_models as listed
 
     infos = listed()
     for installed, title in ((True, "Installed"), (False, "To download with osediff-video models pull NAME")):
@@ -76,10 +76,10 @@ def write_tiers() -> None:
 @click.argument("name")
 def show(name: str) -> None:
     """Show the model card of NAME: data, recipe, measurements, limits."""
-    from image_core.community.catalogue import entries
-    from image_core.models import faces
     from image_core.models.catalogue import find_model, needs_torch, usable_names
+    from image_core.models.download import faces
     from image_core.models.published import KNOWN
+    from image_core.networks.community.catalogue import entries
 
     if faces.is_named(name):
         for line in _lines(faces.CARD | {"installed": "yes" if faces.is_installed() else "no"}, ""):

@@ -14,11 +14,11 @@ from cli.models.options import HERE
 from cli.printing import say
 from cli.verbosity import print_message
 from image_core.errors import OseDiffError, OutputError
-from image_core.options import Engine, Precision
-from osediff_video.quoting import quote_argument
+from image_core.options.upscale import Engine, Precision
+from osediff_video.options.quoting import quote_argument
 
 if TYPE_CHECKING:
-    from osediff_video.workflow.model_check.run import ModelCheck
+    from osediff_video.workflow.models.trial import ModelCheck
 
 RUN_OPTIONS = ("device", "precision", "engine", "output")
 
@@ -43,9 +43,9 @@ def verify(
     With --run, each upscaler must also give a result that is finite, resembles the original, has its colours and is
     sharper than bicubic. The exit code is 1 if a model fails.
     """
-    from image_core.models import faces
     from image_core.models.catalogue import installed
-    from osediff_video.workflow.model_check.verdict import verify_hashes
+    from image_core.models.download import faces
+    from osediff_video.workflow.models.verdict import verify_hashes
 
     refuse_unused_options(run)
     present = [*installed(), faces.NAME] if faces.is_installed() else installed()
@@ -75,8 +75,8 @@ def refuse_unused_options(run: bool) -> None:
 
 def should_run(name: str, is_named: bool) -> bool:
     """Return whether --run applies to a model, and say so if it does not."""
-    from image_core.models import faces
     from image_core.models.catalogue import find_model, is_runnable
+    from image_core.models.download import faces
 
     if faces.is_named(name):
         say(f"{name}: not run, as it is no upscaler")
@@ -89,7 +89,7 @@ def should_run(name: str, is_named: bool) -> bool:
 
 def check_pulled_model(name: str) -> None:
     """Test a model if that is quick, else name the command. The pull has succeeded either way."""
-    from osediff_video.workflow.model_check.run import is_check_quick
+    from osediff_video.workflow.models.trial import is_check_quick
 
     later = f"osediff-video models verify --run {quote_argument(name)}"
     try:
@@ -110,7 +110,7 @@ def run_check(
     folder: Path | None = None,
 ) -> dict[str, Any]:
     """Test a model, print what was found, and return it for JSON. label: precedes the message of a failure."""
-    from osediff_video.workflow.model_check.run import check_model, write_images
+    from osediff_video.workflow.models.trial import check_model, write_images
 
     say(f"{name}: upscaling a test picture")
     check = check_model(name, device, precision, engine, lambda message: print_message(message, verbose=True))

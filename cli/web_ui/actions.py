@@ -34,7 +34,7 @@ from osediff_video import (
     output_name,
     probe,
 )
-from osediff_video.quoting import join_arguments
+from osediff_video.options.quoting import join_arguments
 
 STATIC = Path(__file__).parent / "static"
 SAMPLE = STATIC / "sample.mp4"

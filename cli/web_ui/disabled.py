@@ -4,7 +4,7 @@ from cli.web_ui.form import control_name, form, offered_options
 from cli.web_ui.request import Request
 from cli.web_ui.wording import reworded
 from osediff_video import ChosenModel, ImagePlan, VideoPlan
-from osediff_video.model_labels import label_model
+from osediff_video.options.model_labels import label_model
 
 WITHOUT_RATE = ("prores", "ffv1")
 ANIMATIONS = (".gif", ".webp", ".png", ".apng", ".avif")

@@ -27,7 +27,7 @@ from osediff_video import (
     read_preset,
     summarize,
 )
-from osediff_video.model_labels import label_model
+from osediff_video.options.model_labels import label_model
 
 REPORT = "restore-report.html"
 BROWSER_VIDEOS = (".mp4", ".m4v", ".mov", ".mkv", ".webm")

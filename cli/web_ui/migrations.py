@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from image_core.migrations.model_names import migrate_model_name
+from osediff_video.migrations.model_names import migrate_model_name
 
 ADDED_TO_ENTRIES = {"summary": "", "span_s": (), "rank": None, "total": None, "origin": "", "has_other_job": False}
 

@@ -9,7 +9,7 @@ from cli.model_speeds import describe_speed
 from cli.web_ui.folders import AUTOMATIC
 from cli.web_ui.wording import reworded
 from osediff_video import ModelInfo, ModelVerdict, Requirement
-from osediff_video.model_labels import label_model
+from osediff_video.options.model_labels import label_model
 
 FACES = "faces"
 FIRST = ("lite-x2-small", "auto", "best", "sd21", "adcsr", "pisa-sr", "seedvr2", "auto-faithful")

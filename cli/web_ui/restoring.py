@@ -16,7 +16,7 @@ from cli.web_ui.planning import OpenFile, Planner
 from cli.web_ui.request import Request
 from cli.web_ui.work import build_item
 from osediff_video import MADE_EARLIER, MediaError, OseDiffError, OutputError, find_sources
-from osediff_video.model_labels import label_model
+from osediff_video.options.model_labels import label_model
 
 EARLIER = ("ask", "replace", "keep", "skip")
 

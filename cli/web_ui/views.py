@@ -35,7 +35,7 @@ from osediff_video import (
     read_frame,
     still,
 )
-from osediff_video.model_labels import label_model
+from osediff_video.options.model_labels import label_model
 
 MOST_VIEWS = 12
 LONGEST_PREVIEW_S = 10.0

@@ -25,7 +25,7 @@ from osediff_video import (
     Upscaler,
     summarize,
 )
-from osediff_video.model_labels import label_model
+from osediff_video.options.model_labels import label_model
 
 MODELS = ModelCache()
 """Of the queue, which releases it when nothing waits."""

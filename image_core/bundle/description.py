@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from image_core.kinds import CONTROLS, KINDS
-from image_core.options import MAX_SCALE, MIN_SCALE, UpscaleOptions
+from image_core.options.upscale import MAX_SCALE, MIN_SCALE, UpscaleOptions
 from image_core.step import EPSILON, RESIDUAL
 from image_core.storage.json_rules import ANY_OBJECT, FLAG, Rule, list_of, number, one_of, table_of, text, whole
 
@@ -19,6 +19,16 @@ TAGGER_FILES = ("config.json", "model.safetensors", "ram_tag_list.txt", "ram_tag
 
 LIGHT_UNET = "light_unet"
 """Name of the two files of a light UNet."""
+
+BUNDLED_ESTIMATORS = (
+    "5b61b737c7e2b887c566e2b9c728b301ad118b89b922e2388e4b46ed17ac840b",
+    "0b7be33ef4d75748cbb1631181cd1f52934cd4c066f52cd8d1272d1f7fafda39",
+)
+"""The SHA-256 of each version of the bundled damage estimator, oldest first. Users' bundles hold copies of it.
+
+The estimator belongs to the automatic controls, not to a model. The newest version runs in place of every other, and
+the version does not count in a model's identity, so that its jobs and training runs resume.
+"""
 
 BASE_CONV_IN = "base_conv_in.safetensors"
 """The one layer of the base that OSEDiff replaces. A bundle with this file can serve as the base of another model."""

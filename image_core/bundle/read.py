@@ -19,7 +19,7 @@ from image_core.bundle.description import (
 from image_core.errors import CheckpointError
 from image_core.kinds import KINDS, LITE, Kind
 from image_core.migrations.bundles import migrate_description
-from image_core.options import OWN_DECODER
+from image_core.options.upscale import OWN_DECODER
 from image_core.storage.files import sha256
 from image_core.storage.json_file import read_object
 from image_core.storage.json_rules import check, shown

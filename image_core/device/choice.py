@@ -10,7 +10,7 @@ from pathlib import Path
 from image_core.device.installation import is_small, record, require_torch
 from image_core.device.processor import processor_features
 from image_core.errors import ModelNotFoundError
-from image_core.options import PRECISIONS, Precision
+from image_core.options.upscale import PRECISIONS, Precision
 
 DTYPE_NAMES: Mapping[str, str] = {"fp32": "float32", "fp16": "float16", "bf16": "bfloat16", "mixed": "float32"}
 """torch's names of the precisions."""

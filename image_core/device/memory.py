@@ -12,7 +12,7 @@ from image_core.device.gate import Gate
 from image_core.device.workers import THREADS, WorkerLayout, layout_for
 from image_core.errors import OutOfMemoryError
 from image_core.images import LATENT_PX
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 
 SMALLEST_TILE_PX = 256
 MAX_BATCH = 8  # on a CPU one image for each worker: eight in one batch took 1.8 times as long each

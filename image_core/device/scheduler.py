@@ -11,7 +11,7 @@ from image_core.device.memory import Planner, Size, Workload, attempt, empty_cac
 from image_core.device.precision import with_more_precision
 from image_core.device.workers import WorkerLayout, Workers
 from image_core.errors import NotFiniteError, OutOfMemoryError
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 
 T = TypeVar("T")
 

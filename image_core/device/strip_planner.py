@@ -12,7 +12,7 @@ from image_core.device.memory import SHARE_OF_FREE, SMALLEST_TILE_PX, Planner, S
 from image_core.device.strip_store import Store
 from image_core.device.strips import Strips
 from image_core.images import LATENT_PX
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 
 HELD_VALUES, UNET_VALUES = 340, 130
 """For each output pixel: of the feature map that strips hold, 256 channels and margins; of the UNet at its peak."""

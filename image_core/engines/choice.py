@@ -2,10 +2,10 @@
 
 from image_core.device.installation import complaint
 from image_core.engines.tuned import read_gpu_speedup, read_tuned
+from image_core.engines.vulkan.gpus import DISCRETE, find_driver_failure, find_gpu, free_vram
 from image_core.errors import ModelNotFoundError
 from image_core.kernel.choice import find_kernel
-from image_core.options import ENGINES, Engine, Precision
-from image_core.vulkan.gpus import DISCRETE, find_driver_failure, find_gpu, free_vram
+from image_core.options.upscale import ENGINES, Engine, Precision
 
 LEAST_VRAM_BYTES = 256 << 20
 """With less, the tiles would be mostly margins."""

@@ -9,14 +9,14 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, cast
 
 from image_core.bundle import Bundle
-from image_core.compact.doubler import Doubler
-from image_core.compact.weights import CompactWeights
-from image_core.controls import Controls
 from image_core.device.memory import Workload
 from image_core.images import Values
 from image_core.kernel.choice import NO_KERNEL
-from image_core.options import Engine as EngineName
-from image_core.options import UpscaleOptions
+from image_core.networks.compact.doubler import Doubler
+from image_core.networks.compact.weights import CompactWeights
+from image_core.options.controls import Controls
+from image_core.options.upscale import Engine as EngineName
+from image_core.options.upscale import UpscaleOptions
 
 if TYPE_CHECKING:
     from torch import Tensor

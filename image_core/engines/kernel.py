@@ -11,15 +11,10 @@ from itertools import pairwise, product
 import numpy as np
 
 from image_core.bundle import Bundle
-from image_core.community.catalogue import WEAK_DENOISE
-from image_core.community.compact_weights import find_main_file, read_compact
-from image_core.compact.doubler import Doubler
-from image_core.compact.on_cpu import load_cpu_convolutions
-from image_core.compact.on_kernel import KernelDoubler, KernelRestoration, is_covered
-from image_core.compact.weights import CompactWeights
-from image_core.controls import Controls
 from image_core.device.installation import require_torch
 from image_core.device.processor import default_threads
+from image_core.engines.compact_cpu import load_cpu_convolutions
+from image_core.engines.compact_kernel import KernelDoubler, KernelRestoration, is_covered
 from image_core.engines.interface import Convolutions, Engine, ImageNetwork, Progress, Step, StepNetwork
 from image_core.engines.runner import Span, StepRunner
 from image_core.images import Values, check_finite
@@ -29,7 +24,12 @@ from image_core.kernel.generator import ArrayGenerator, stack_arrays
 from image_core.kernel.generator_shape import is_generator_covered
 from image_core.kernel.usable import load_binding
 from image_core.kinds import ONNX
-from image_core.options import UpscaleOptions, diffusion_settings
+from image_core.networks.community.catalogue import WEAK_DENOISE
+from image_core.networks.community.compact_weights import find_main_file, read_compact
+from image_core.networks.compact.doubler import Doubler
+from image_core.networks.compact.weights import CompactWeights
+from image_core.options.controls import Controls
+from image_core.options.upscale import UpscaleOptions, diffusion_settings
 from image_core.storage.arrays import read_float_arrays
 
 
@@ -105,10 +105,10 @@ class KernelEngine(Engine):
         if compact and self.binding:
             return self.wrap_feedforward(compact.build(self.binding, int16), compact.list_convs())
         other = self.fall_back()
-        from image_core.community.kernel_conversion import convert_layers, convert_whole
-        from image_core.community.torch_network import TorchNetwork
+        from image_core.engines.kernel_conversion import convert_layers, convert_whole
         from image_core.engines.onnxruntime import OnnxEngine
         from image_core.engines.torch import read_community_network, wrap_community_network
+        from image_core.networks.community.torch_network import TorchNetwork
 
         onnx = OnnxEngine(self.spec, self.threads)
         network = onnx.network if bundle.config.kind == ONNX else read_community_network(self.spec, denoise)

@@ -10,25 +10,32 @@ from dataclasses import replace
 from functools import cache, cached_property, partial
 from typing import ParamSpec, TypeVar, cast
 
-from image_core.compact.doubler import Doubler
-from image_core.compact.on_kernel import KernelDoubler
-from image_core.compact.weights import CompactWeights
-from image_core.controls import Controls
+from image_core.engines.compact_kernel import KernelDoubler
 from image_core.engines.interface import Convolutions, ImageNetwork, LoadSpec, Step, StepNetwork
 from image_core.engines.kernel import KernelEngine, KernelGenerator, run_in_tiles
 from image_core.engines.runner import Span
+from image_core.engines.vulkan.bundled import (
+    State,
+    pack_controls,
+    write_compact,
+    write_conv_unet,
+    write_decoder,
+    write_encoder,
+)
+from image_core.engines.vulkan.fallback import IMAGE_TOLERANCE, GpuNetwork, open_gpu
+from image_core.engines.vulkan.feedforward import write_feedforward
+from image_core.engines.vulkan.generator import GeneratorNetworks, move_generator, run_on_image
+from image_core.engines.vulkan.gpus import find_gpu, free_vram
+from image_core.engines.vulkan.graph import GraphWriter
+from image_core.engines.vulkan.runtime import describe_version
 from image_core.images import Values
 from image_core.kernel.binding import Binding
 from image_core.kernel.choice import has_int16
 from image_core.kernel.feedforward import Conv, Feedforward
 from image_core.kernel.generator import ArrayGenerator
-from image_core.vulkan.bundled import State, pack_controls, write_compact, write_conv_unet, write_decoder, write_encoder
-from image_core.vulkan.fallback import IMAGE_TOLERANCE, GpuNetwork, open_gpu
-from image_core.vulkan.feedforward import write_feedforward
-from image_core.vulkan.generator import GeneratorNetworks, move_generator, run_on_image
-from image_core.vulkan.gpus import find_gpu, free_vram
-from image_core.vulkan.graph import GraphWriter
-from image_core.vulkan.runtime import describe_version
+from image_core.networks.compact.doubler import Doubler
+from image_core.networks.compact.weights import CompactWeights
+from image_core.options.controls import Controls
 
 COMPACT_TOLERANCE = 0.03
 """A unit of the compact network's output is 8 code values, in each of four bands."""
@@ -111,8 +118,8 @@ class NcnnEngine(KernelEngine):
     def load_torch_generator(self) -> StepNetwork:
         engine = self.fall_back()
         from image_core.engines.torch import read_generator, wrap_generator
+        from image_core.engines.vulkan.modules import move_modules
         from image_core.kernel.replace_layers import use_kernel_for_generator
-        from image_core.vulkan.modules import move_modules
 
         on_cpu = read_generator(engine)
         moved = move_modules(on_cpu, self.load_graph)
@@ -156,7 +163,7 @@ def move_doubler(on_cpu: Doubler, network: GpuNetwork, controls: Controls | None
         return moved
     import torch
 
-    from image_core.compact.on_torch import TorchDoubler, wrap_for_arrays
+    from image_core.networks.compact.on_torch import TorchDoubler, wrap_for_arrays
 
     assert isinstance(moved, TorchDoubler)
     run = partial(run_compact, network, wrap_for_arrays(moved.convolutions), controls)

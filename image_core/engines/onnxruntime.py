@@ -2,12 +2,12 @@
 
 from functools import cached_property, partial
 
-from image_core.community.onnx_network import OnnxNetwork
-from image_core.community.providers import CPU, short_name
-from image_core.compact.on_cpu import load_cpu_convolutions
-from image_core.compact.weights import CompactWeights
+from image_core.engines.compact_cpu import load_cpu_convolutions
 from image_core.engines.interface import Convolutions, Engine, ImageNetwork
 from image_core.engines.torch import run_image_network
+from image_core.networks.community.onnx_network import OnnxNetwork
+from image_core.networks.community.providers import CPU, short_name
+from image_core.networks.compact.weights import CompactWeights
 
 
 class OnnxEngine(Engine):

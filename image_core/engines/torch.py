@@ -6,12 +6,6 @@ from functools import partial
 import torch
 from torch import Tensor
 
-from image_core.community.catalogue import WEAK_DENOISE
-from image_core.community.compact_weights import find_main_file
-from image_core.community.torch_network import TorchNetwork, read_state
-from image_core.compact.doubler import Doubler
-from image_core.compact.on_torch import TorchDoubler, build_network
-from image_core.compact.weights import CompactWeights
 from image_core.device.tiling import even_tile, run_tiled
 from image_core.device.transfer import download_images, upload_images
 from image_core.engines.interface import Convolutions, Engine, ImageNetwork, LoadSpec, Progress
@@ -20,10 +14,16 @@ from image_core.engines.torch_generator import TorchGenerator
 from image_core.errors import CheckpointError
 from image_core.generator import Generator, KLAutoencoder
 from image_core.images import Values
-from image_core.models.fold import fold
 from image_core.models.load_generator import load_generator
 from image_core.models.tiny_decoder import identify_tiny, use_tiny_decoder
-from image_core.remarks import Remark
+from image_core.networks.community.catalogue import WEAK_DENOISE
+from image_core.networks.community.compact_weights import find_main_file
+from image_core.networks.community.torch_network import TorchNetwork, read_state
+from image_core.networks.compact.doubler import Doubler
+from image_core.networks.compact.on_torch import TorchDoubler, build_network
+from image_core.networks.compact.weights import CompactWeights
+from image_core.networks.unet_folding import fold
+from image_core.reporting.remarks import Remark
 
 Network = Callable[[Tensor], Tensor]
 

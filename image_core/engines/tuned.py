@@ -12,10 +12,10 @@ from pathlib import Path
 import platformdirs
 
 from image_core.device.processor import cores
+from image_core.engines.vulkan.gpus import Gpu
 from image_core.kernel.choice import find_kernel
-from image_core.options import ENGINES, Engine
+from image_core.options.upscale import ENGINES, Engine
 from image_core.storage.sealed import read_sealed, write_sealed
-from image_core.vulkan.gpus import Gpu
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-// What image_core/compact/step.py computes around its convolutions, in one pass before them and one after.
+// What image_core/networks/compact/step.py computes around its convolutions, in one pass before them and one after.
 //
 // A cell is 2 x 2 source pixels, 4 x 4 output pixels, or one sample of source chroma. rows, columns: of cells.
 #include "cubic.h"

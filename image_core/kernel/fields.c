@@ -1,4 +1,4 @@
-// Compute what osediff_video/fields/features.py defines, with the same bits. A cell is four missing pixels of one row.
+// Compute what osediff_video/media/interlace/learned/features.py defines, with the same bits. A cell is four missing pixels of one row.
 #include "lanes.h"
 
 #define TAPS 16

@@ -64,7 +64,7 @@ class Library(Binding):
         return result
 
     def warp(self, plane: Tensor, flow: Tensor) -> Tensor:
-        """Do as `warp` of image_core/compact/step.py."""
+        """Do as `warp` of image_core/networks/compact/step.py."""
         rows, columns = flow.shape[2:]
         plane, flow, result = plane.contiguous(), flow.contiguous(), torch.empty(plane.shape)
 

@@ -1,1 +1,1 @@
-"""Convert the bundles and jobs that earlier releases stored to today's form, where they are read."""
+"""Convert the bundles that earlier releases stored to the current form."""

@@ -19,11 +19,11 @@ from image_core.bundle import (
     read_bundle,
     verify_bundle,
 )
-from image_core.community.catalogue import COMPACT_ARCHITECTURE, Entry, entries
 from image_core.device.choice import choose_device_name
 from image_core.device.installation import is_small, require_torch
 from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
 from image_core.kinds import CASCADE, Kind
+from image_core.networks.community.catalogue import COMPACT_ARCHITECTURE, Entry, entries
 
 MODEL_FILES = (".safetensors", ".sft", ".pth", ".pt", ".ckpt", ".onnx")
 """How models of others are called, which are one file of weights."""

@@ -5,15 +5,15 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from image_core.bundle import WITHOUT_DIFFUSION, Bundle, BundleConfig
-from image_core.community.compact_weights import CompactState, read_compact
 from image_core.device.installation import require_torch
 from image_core.errors import CheckpointError
 from image_core.kinds import COMMUNITY, ONNX
-from image_core.options import MAX_SCALE
+from image_core.networks.community.compact_weights import CompactState, read_compact
+from image_core.options.upscale import MAX_SCALE
 from image_core.storage.files import sha256
 
 if TYPE_CHECKING:
-    from image_core.community.torch_network import TorchNetwork
+    from image_core.networks.community.torch_network import TorchNetwork
 
 UNSUPPORTED_FORMATS = {
     ".param": "ncnn", ".engine": "TensorRT", ".trt": "TensorRT", ".mlmodel": "Core ML", ".tflite": "TensorFlow Lite",
@@ -48,8 +48,8 @@ def _described(path: Path, _size: int, _modified: int) -> Bundle:
     """Describe a file once, however often its scale is asked for."""
     if path.suffix.lower() == ".onnx":
         require_torch(f"the model {path}", "leave it out")
-        from image_core.community.onnx_graph import read_graph
-        from image_core.community.onnx_network import OnnxNetwork
+        from image_core.networks.community.onnx_graph import read_graph
+        from image_core.networks.community.onnx_network import OnnxNetwork
 
         kind, architecture, half = ONNX, "ONNX", False
         scale = read_graph(path).scale or OnnxNetwork(path).scale
@@ -77,8 +77,8 @@ def read_network(path: Path) -> "CompactState | TorchNetwork":
     if compact := read_compact(path):
         return compact
     require_torch(f"{path} is damaged or not a Compact model; any other architecture", "leave it out")
-    from image_core.community.torch_network import TorchNetwork, read_state
-    from image_core.seedvr2.files import refuse_as_model
+    from image_core.networks.community.torch_network import TorchNetwork, read_state
+    from image_core.networks.seedvr2.files import refuse_as_model
 
     refuse_as_model(path)
     return TorchNetwork(read_state(path), str(path))

@@ -6,22 +6,12 @@ from collections.abc import Mapping
 from pathlib import PurePosixPath
 
 from image_core.bundle import LIGHT_UNET, Bundle
-from image_core.bundle.description import BASE_CONV_IN
-from image_core.options import INT8_FILE
+from image_core.bundle.description import BASE_CONV_IN, BUNDLED_ESTIMATORS
+from image_core.options.upscale import INT8_FILE
 from image_core.step import EPSILON
 
 NUMBERS = ("autoencoder", "timestep", "alpha_bar", "latent_scale", "color_fix", "prompts")
 """What a bundle says of itself that shapes every result."""
-
-BUNDLED_ESTIMATORS = (
-    "5b61b737c7e2b887c566e2b9c728b301ad118b89b922e2388e4b46ed17ac840b",
-    "0b7be33ef4d75748cbb1631181cd1f52934cd4c066f52cd8d1272d1f7fafda39",
-)
-"""The SHA-256 of each version of the bundled damage estimator, oldest first. Users' bundles hold copies of it.
-
-The estimator belongs to the automatic controls, not to a model. The newest version runs in place of every other, and
-the version does not count in a model's identity, so that its jobs and training runs resume.
-"""
 
 
 def with_first_estimator(files: Mapping[str, str]) -> dict[str, str]:

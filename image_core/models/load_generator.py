@@ -10,7 +10,12 @@ from typing import Any
 import torch
 from torch import Tensor, nn
 
-from image_core.architecture import (
+from image_core.autoencoder import LiteAutoencoder
+from image_core.bundle import LIGHT_UNET, Bundle, verify_bundle
+from image_core.errors import CheckpointError
+from image_core.generator import EmbeddedUNet, Generator, KLAutoencoder, set_precision
+from image_core.lora import LoraWeights, check_weights, from_tensors, merged
+from image_core.networks.architecture import (
     build_conv_unet,
     build_light_unet,
     build_lite,
@@ -18,12 +23,7 @@ from image_core.architecture import (
     build_vae,
     first_line,
 )
-from image_core.autoencoder import LiteAutoencoder
-from image_core.bundle import LIGHT_UNET, Bundle, verify_bundle
-from image_core.errors import CheckpointError
-from image_core.generator import EmbeddedUNet, Generator, KLAutoencoder, set_precision
-from image_core.lora import LoraWeights, check_weights, from_tensors, merged
-from image_core.pisa_sr import DualLoraGenerator
+from image_core.networks.pisa_sr import DualLoraGenerator
 from image_core.storage.json_file import read_object
 from image_core.storage.json_rules import shown
 from image_core.storage.tensors import TensorFile, check_finite, fill

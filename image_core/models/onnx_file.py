@@ -13,17 +13,17 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from image_core.bundle import Bundle
-from image_core.community.providers import import_runtime
-from image_core.compact.export import read_compact
-from image_core.compact.network import CompactNetwork
-from image_core.compact.rgb import add_doubled_detail, compose_rgb, convert_to_yuv, double_rgb
-from image_core.compact.step import double
 from image_core.device.installation import import_complaint
 from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
 from image_core.generator import Generator
 from image_core.kernel.resampling import evaluate_cubic
 from image_core.kinds import CASCADE, COMPACT, LITE
 from image_core.models.load_generator import load_generator
+from image_core.networks.community.providers import import_runtime
+from image_core.networks.compact.export import read_compact
+from image_core.networks.compact.network import CompactNetwork
+from image_core.networks.compact.rgb import add_doubled_detail, compose_rgb, convert_to_yuv, double_rgb
+from image_core.networks.compact.step import double
 from image_core.storage.files import replacing
 from image_core.storage.tensors import TensorFile
 

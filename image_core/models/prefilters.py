@@ -3,11 +3,11 @@
 from typing import NamedTuple
 
 from image_core.bundle import Bundle
-from image_core.community.catalogue import entries
 from image_core.device.installation import require_torch
 from image_core.errors import CheckpointError
 from image_core.kinds import COMPACT
 from image_core.models.catalogue import find_model
+from image_core.networks.community.catalogue import entries
 
 
 class Prefilters(NamedTuple):

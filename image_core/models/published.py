@@ -5,8 +5,8 @@ from dataclasses import dataclass
 
 from image_core.errors import CheckpointError
 from image_core.kinds import DISTILLED, DUAL_LORA, SEEDVR2, STABLE_DIFFUSION
+from image_core.models.download_sources import SPACE, Download, Link
 from image_core.models.licences import BASE_LICENCES, LICENCE
-from image_core.models.sources import SPACE, Download, Link
 
 BASE_GB = 2.58
 SD21_BASE = Download(

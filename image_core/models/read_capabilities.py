@@ -3,10 +3,10 @@
 from dataclasses import replace
 
 from image_core.bundle import Bundle
-from image_core.capabilities import Capabilities
 from image_core.kinds import CASCADE, COMMUNITY, COMPACT, ONE_STEP, ONNX, PULLED
 from image_core.models.catalogue import NO_MODEL
 from image_core.models.prefilters import NO_PREFILTERS, Prefilters
+from image_core.options.capabilities import Capabilities
 
 
 def read_capabilities(bundle: Bundle, prefilters: Prefilters = NO_PREFILTERS) -> Capabilities:

@@ -12,10 +12,18 @@ from typing import Any
 import torch
 from torch import nn
 
-from image_core.architecture import ACTIVATIONS, MAX_LAYERS, MAX_WIDTH, built, first_line, known_settings, read_defaults
 from image_core.bundle import TINY_FILES
 from image_core.errors import CheckpointError
 from image_core.generator import Generator, KLAutoencoder
+from image_core.networks.architecture import (
+    ACTIVATIONS,
+    MAX_LAYERS,
+    MAX_WIDTH,
+    built,
+    first_line,
+    known_settings,
+    read_defaults,
+)
 from image_core.storage.files import sha256
 from image_core.storage.json_file import read_object
 from image_core.storage.json_rules import FLAG, Rule, list_of, number, one_of, shown, whole

@@ -9,11 +9,11 @@ from torch import Tensor
 from image_core.device.memory import attempt, empty_cache
 from image_core.errors import OutOfMemoryError
 from image_core.images import to_images
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.tagger import Tagger, load_tagger
 from image_core.prompts.written import Reader, load_reader, said_of
-from image_core.remarks import Remark
+from image_core.reporting.remarks import Remark
 
 
 def published_prompt(tags: Sequence[str], prompt: str) -> str:

@@ -8,8 +8,8 @@ from typing import Any
 import torch
 from torch import Tensor
 
-from image_core.architecture import first_line
 from image_core.errors import CheckpointError
+from image_core.networks.architecture import first_line
 from image_core.prompts.tagger import Tagger, TaggerConfig, build_tagger
 from image_core.storage.tensors import check_dictionary, load_torch, plain_tensors, read_lazy, read_torch
 

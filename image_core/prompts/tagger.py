@@ -14,9 +14,9 @@ from safetensors.torch import save_file
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from image_core.architecture import MAX_WIDTH, first_line
 from image_core.bundle import TAGGER_FILES
 from image_core.errors import CheckpointError
+from image_core.networks.architecture import MAX_WIDTH, first_line
 from image_core.storage.json_file import read_object
 from image_core.storage.json_rules import Rule, check, list_of, shown, whole
 from image_core.storage.tensors import TensorFile, fill

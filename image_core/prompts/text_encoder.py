@@ -13,8 +13,8 @@ from typing import Any
 import torch
 from torch import Tensor
 
-from image_core.architecture import MAX_WIDTH, first_line
 from image_core.errors import CheckpointError
+from image_core.networks.architecture import MAX_WIDTH, first_line
 from image_core.storage.json_file import read_object
 from image_core.storage.json_rules import Rule, check, either, number, one_of, shown, text, whole
 from image_core.storage.tensors import TensorFile, fill

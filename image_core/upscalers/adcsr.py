@@ -17,10 +17,10 @@ from image_core.device.workers import WorkerLayout
 from image_core.engines.interface import LoadSpec, Networks, open_engine
 from image_core.images import LATENT_PX, Values, crop, pad_to_multiple
 from image_core.kernel.replace_layers import use_kernel_for_narrow_layers
-from image_core.models.adcsr import load_adcsr
-from image_core.models.fold import can_pack, fold_products, pack_convolutions
 from image_core.models.identity import weights_digest
-from image_core.options import UpscaleOptions
+from image_core.models.importers.adcsr import load_adcsr
+from image_core.networks.unet_folding import can_pack, fold_products, pack_convolutions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.arrays import upsample
 from image_core.upscalers.color_fix import apply_adain
 from image_core.upscalers.image_network import choose_tiles, finish_whole, map_requests

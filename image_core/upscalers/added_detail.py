@@ -9,14 +9,20 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.controls import Controls, given_controls
 from image_core.device.memory import Size
 from image_core.images import ImageArray, Region, Values, compute_luma, factor_between, peak, scale_region, with_depth
 from image_core.kernel.expression import Expression, read_plane
 from image_core.kernel.resampling import blur, read_bicubic, resample_bicubic, stretch, stretch_mask
-from image_core.local_strength.degradation import measure_degradation
-from image_core.local_strength.detectors import CELL_PX, LEFT_ON_FACES, find_faces, find_larger_faces, find_text
-from image_core.options import UpscaleOptions
+from image_core.networks.local_strength.degradation import measure_degradation
+from image_core.networks.local_strength.detectors import (
+    CELL_PX,
+    LEFT_ON_FACES,
+    find_faces,
+    find_larger_faces,
+    find_text,
+)
+from image_core.options.controls import Controls, given_controls
+from image_core.options.upscale import UpscaleOptions
 
 SOURCE_LUMA = 0.5
 """The source's share in the guide's luma. From a fully restored picture, models draw surfaces like plastic."""

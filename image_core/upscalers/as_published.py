@@ -29,9 +29,9 @@ from image_core.engines.torch_generator import TorchGenerator
 from image_core.engines.unet_tiles import predict_noise_in_tiles
 from image_core.generator import Unsure
 from image_core.images import ImageArray, Values, to_eight_bit, to_tensor
-from image_core.needs import OSEDIFF, TAGGER
-from image_core.objections import require
-from image_core.options import AsPublished
+from image_core.options.needs import OSEDIFF, TAGGER
+from image_core.options.objections import require
+from image_core.options.upscale import AsPublished
 from image_core.prompts.prompter import Prompter
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.restored import find_one_step

@@ -5,8 +5,8 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from image_core.images import factor_between
-from image_core.models.choice import choose_between
-from image_core.options import Precision, UpscaleOptions
+from image_core.options.upscale import Precision, UpscaleOptions
+from image_core.upscalers.choice import choose_between
 from image_core.upscalers.interface import Batch, Prediction, Upscaler
 
 

@@ -6,21 +6,21 @@ from dataclasses import replace
 from functools import cache, partial
 from typing import Any, cast
 
-from image_core.activity import doing
-from image_core.arguments import AnyPath, check_arguments
-from image_core.compact.upscaler import CompactUpscaler
-from image_core.controls import Controls, is_automatic
 from image_core.kernel.choice import NO_KERNEL
 from image_core.kinds import ONNX
 from image_core.models.catalogue import NO_MODEL, find_model
-from image_core.models.choice import Choice, automatic_models, choose_model, runs_on_vulkan
 from image_core.models.prefilters import find_prefilters
 from image_core.models.read_capabilities import read_capabilities
-from image_core.objections import judge_backend, judge_options, raise_refusal
-from image_core.options import Engine, Precision, UpscaleOptions, with_defaults
-from image_core.remarks import Remark
+from image_core.options.arguments import AnyPath, check_arguments
+from image_core.options.controls import Controls, is_automatic
+from image_core.options.objections import judge_backend, judge_options, raise_refusal
+from image_core.options.upscale import Engine, Precision, UpscaleOptions, with_defaults
+from image_core.reporting.activity import doing
+from image_core.reporting.remarks import Remark
 from image_core.upscalers.auto import AutoUpscaler, Candidates
 from image_core.upscalers.chained import AddedDetail
+from image_core.upscalers.choice import Choice, automatic_models, choose_model, runs_on_vulkan
+from image_core.upscalers.compact import CompactUpscaler
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.load import load_bundle
 from image_core.upscalers.restored import strip_restoration_options

@@ -4,11 +4,11 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from image_core.compact.upscaler import CompactUpscaler
-from image_core.controls import CALIBRATIONS, given_controls
 from image_core.images import Values, factor_between
-from image_core.options import UpscaleOptions
+from image_core.options.controls import CALIBRATIONS, given_controls
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.arrays import pull_back
+from image_core.upscalers.compact import CompactUpscaler
 from image_core.upscalers.interface import BlendProfile, Request, Size, Upscaler
 from image_core.upscalers.restored import RestoredUpscaler, strip_restoration_options
 

@@ -4,14 +4,14 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, cast
 
-from image_core.compact.upscaler import CompactUpscaler
-from image_core.controls import given_controls
 from image_core.engines.interface import Previous
 from image_core.images import ImageArray, with_depth
-from image_core.local_strength.structure import find_remaining_noise, weigh_noise
-from image_core.options import UpscaleOptions
+from image_core.networks.local_strength.structure import find_remaining_noise, weigh_noise
+from image_core.options.controls import given_controls
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.added_detail import add_detail, make_guide, weigh_detail
 from image_core.upscalers.arrays import restore_tones
+from image_core.upscalers.compact import CompactUpscaler
 from image_core.upscalers.faint_texture import find_texture, read_lumas
 from image_core.upscalers.interface import BlendProfile, Prediction, Request, Size, Upscaler
 from image_core.upscalers.restored import RestoredUpscaler, strip_restoration_options

@@ -12,7 +12,7 @@ from image_core.device.memory import Planner, Size, Workload
 from image_core.device.workers import THREADS, WorkerLayout
 from image_core.errors import OutOfMemoryError
 from image_core.images import ImageArray, Values, check_finite, with_depth
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.arrays import upsample
 from image_core.upscalers.image_network import finish_whole, predict_each
 from image_core.upscalers.interface import Batch, Prediction, Request, Upscaler

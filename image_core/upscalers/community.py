@@ -4,13 +4,13 @@ from functools import lru_cache
 
 import numpy as np
 
-from image_core.community.catalogue import WEAK_DENOISE
-from image_core.controls import USUAL_DENOISE, given_controls
 from image_core.device.memory import TilePlanner
 from image_core.engines.interface import LoadSpec, Networks, Progress, open_engine
 from image_core.images import Values
 from image_core.models.identity import weights_digest
-from image_core.options import UpscaleOptions
+from image_core.networks.community.catalogue import WEAK_DENOISE
+from image_core.options.controls import USUAL_DENOISE, given_controls
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.grid import remove_grid
 from image_core.upscalers.image_network import upscale_batch
 from image_core.upscalers.interface import Batch, BlendProfile, Prediction, Upscaler

@@ -11,7 +11,7 @@ from image_core.engines.interface import ImageNetwork
 from image_core.errors import NotFiniteError
 from image_core.images import ImageArray, Region, Values, scale_region
 from image_core.kernel.resampling import resample_bicubic
-from image_core.local_strength.degradation import map_strength
+from image_core.networks.local_strength.degradation import map_strength
 from image_core.upscalers.arrays import fix_colors, pull_back, quantize, upsample
 from image_core.upscalers.interface import Batch, Prediction, Request, Size, Upscaler
 

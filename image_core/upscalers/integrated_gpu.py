@@ -7,15 +7,15 @@ from typing import cast
 
 import numpy as np
 
-from image_core.compact.doubler import FrameInput
-from image_core.compact.upscaler import CompactUpscaler
 from image_core.engines.tuned import read_gpu_speedup, read_tuned, write_gpu_speedup
+from image_core.engines.vulkan.gpus import TIMED_KINDS, find_gpu
 from image_core.models.catalogue import find_model
-from image_core.models.choice import runs_on_vulkan
-from image_core.options import Engine, UpscaleOptions
+from image_core.networks.compact.doubler import FrameInput
+from image_core.options.upscale import Engine, UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler, reload_upscaler
+from image_core.upscalers.choice import runs_on_vulkan
+from image_core.upscalers.compact import CompactUpscaler
 from image_core.upscalers.interface import Upscaler
-from image_core.vulkan.gpus import TIMED_KINDS, find_gpu
 
 FRAME_SIZE = 360, 640
 TURNS = 3

@@ -8,9 +8,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
 import numpy as np
 
-from image_core.capabilities import Capabilities
 from image_core.color import ColorStats
-from image_core.controls import USUAL_CALIBRATION, Controls, chosen_controls
 from image_core.device.installation import require_torch
 from image_core.device.memory import Planner, Size, Workload
 from image_core.device.precision import check_result
@@ -20,15 +18,17 @@ from image_core.engines.interface import Engine, LoadSpec, Networks, Previous
 from image_core.errors import CheckpointError, NotFiniteError
 from image_core.images import ImageArray, Region, Values, factor_between, grey_as, peak, scaled_size
 from image_core.kernel.choice import NO_KERNEL
-from image_core.needs import LATENT
-from image_core.objections import judge_options, raise_refusal, require
-from image_core.options import MAX_STRENGTH, UpscaleOptions, with_defaults
+from image_core.options.capabilities import Capabilities
+from image_core.options.controls import USUAL_CALIBRATION, Controls, chosen_controls
+from image_core.options.needs import LATENT
+from image_core.options.objections import judge_options, raise_refusal, require
+from image_core.options.upscale import MAX_STRENGTH, UpscaleOptions, with_defaults
 
 if TYPE_CHECKING:
     import torch
     from torch import Tensor
 
-    from image_core.compact.estimator import DamageEstimator
+    from image_core.networks.compact.estimator import DamageEstimator
     from image_core.prompts.prompter import Prompter
 
 ATTRIBUTES = (

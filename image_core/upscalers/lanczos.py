@@ -8,7 +8,7 @@ from PIL import Image
 from image_core.device.memory import Planner
 from image_core.engines.interface import LoadSpec
 from image_core.images import ImageArray
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.interface import Batch, Prediction, Size, Upscaler
 
 

@@ -14,8 +14,8 @@ from image_core.device.memory import attempt, empty_cache
 from image_core.engines.interface import LoadSpec
 from image_core.errors import OutOfMemoryError
 from image_core.models.read_capabilities import read_capabilities
-from image_core.objections import judge_options, raise_refusal
-from image_core.options import Engine, UpscaleOptions, with_defaults
+from image_core.options.objections import judge_options, raise_refusal
+from image_core.options.upscale import Engine, UpscaleOptions, with_defaults
 from image_core.upscalers.interface import Upscaler
 
 if TYPE_CHECKING:

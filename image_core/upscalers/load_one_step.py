@@ -5,7 +5,6 @@ from functools import cache, partial
 from typing import Any
 
 from image_core.bundle import Bundle, verify_bundle
-from image_core.compact.upscaler import CompactUpscaler
 from image_core.device.workers import Workers
 from image_core.engines.interface import LoadSpec, open_engine
 from image_core.engines.kernel import KernelGenerator
@@ -14,6 +13,7 @@ from image_core.errors import CheckpointError
 from image_core.kinds import CASCADE
 from image_core.models.identity import weights_digest
 from image_core.upscalers.cascade import Cascade
+from image_core.upscalers.compact import CompactUpscaler
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.one_step import OneStepUpscaler
 

@@ -14,10 +14,10 @@ from image_core.engines.interface import Networks, Previous, Step, StepNetwork
 from image_core.engines.kernel import runs_without_torch
 from image_core.images import LATENT_PX, LEAST_SCALE, ImageArray, Values, pad_to_latent
 from image_core.kernel.resampling import stretch_mask
-from image_core.local_strength.degradation import measure_degradation_of_image
-from image_core.local_strength.detectors import find_fragile_detail
-from image_core.local_strength.structure import weigh_noise
-from image_core.options import UpscaleOptions
+from image_core.networks.local_strength.degradation import measure_degradation_of_image
+from image_core.networks.local_strength.detectors import find_fragile_detail
+from image_core.networks.local_strength.structure import weigh_noise
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.arrays import fix_colors, pull_back, quantize, upsample
 from image_core.upscalers.interface import Batch, Prediction, Request, Size, Upscaler
 

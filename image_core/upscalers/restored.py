@@ -9,11 +9,11 @@ from typing import Any, Self, cast
 
 import numpy as np
 
-from image_core.compact.upscaler import CompactUpscaler
-from image_core.controls import Controls
 from image_core.engines.interface import Networks
 from image_core.images import with_depth
-from image_core.options import UpscaleOptions
+from image_core.options.controls import Controls
+from image_core.options.upscale import UpscaleOptions
+from image_core.upscalers.compact import CompactUpscaler
 from image_core.upscalers.interface import Batch, Prediction, Request, Size, Upscaler
 from image_core.upscalers.one_step import OneStepUpscaler
 

@@ -20,9 +20,9 @@ from image_core.engines.interface import LoadSpec, open_engine
 from image_core.errors import NotFiniteError, OutOfMemoryError
 from image_core.images import LATENT_PX, Values
 from image_core.models.identity import weights_digest
-from image_core.models.seedvr2 import SeedVR2, open_seedvr2
-from image_core.seedvr2.autoencoder import FRAMES_PER_LATENT, LATENT_CHANNELS, LATENT_SCALE
-from image_core.seedvr2.step import SeedVR2Step
+from image_core.models.importers.seedvr2 import SeedVR2, open_seedvr2
+from image_core.networks.seedvr2.autoencoder import FRAMES_PER_LATENT, LATENT_CHANNELS, LATENT_SCALE
+from image_core.networks.seedvr2.step import SeedVR2Step
 from image_core.step import Conditioning
 from image_core.upscalers.clips import Clip, ClipUpscaler
 from image_core.upscalers.seedvr2_planner import BLACK_ROWS, SeedVR2Planner, pad_size

@@ -13,9 +13,9 @@ from image_core.device.memory import SHARE_OF_FREE, SMALLEST_TILE_PX, Size, Work
 from image_core.device.offload import Room
 from image_core.device.tiling import Tiling
 from image_core.images import LATENT_PX
-from image_core.options import UpscaleOptions
-from image_core.seedvr2.autoencoder import FRAMES_PER_LATENT
-from image_core.seedvr2.transformer import PATCH
+from image_core.networks.seedvr2.autoencoder import FRAMES_PER_LATENT
+from image_core.networks.seedvr2.transformer import PATCH
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.clips import ClipPlanner
 
 MULTIPLE = PATCH * LATENT_PX

@@ -23,7 +23,7 @@ from image_core.device.memory import Workload
 from image_core.generator import Unsure
 from image_core.images import LATENT_PX, ImageArray, Values, pad_to_latent, peak, scaled_size, to_tensor
 from image_core.kernel.resampling import resample_bicubic
-from image_core.options import Draws
+from image_core.options.upscale import Draws
 from image_core.upscalers.arrays import upsample
 from image_core.upscalers.interface import Batch, Request, Size, Upscaler
 from image_core.upscalers.one_step import OneStepUpscaler

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from functools import cache
 
 from image_core.errors import OseDiffError
-from osediff_video.options import option_specs
+from osediff_video.options.specs import option_specs
 
 FLAG = re.compile(r"(?<![^\s(])--[a-z]+(?:-[a-z]+)*(?![\w-]|\.\w)")  # not a part of a file name
 ARGUMENTS = {

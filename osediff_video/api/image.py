@@ -9,20 +9,20 @@ from typing import overload
 import numpy as np
 from PIL import Image
 
-from image_core.arguments import AnyPath, check_argument, check_arguments
 from image_core.images import ImageArray, factor_between
-from image_core.options import AsPublished, Engine, Precision, UpscaleOptions
-from image_core.remarks import add_prefix
+from image_core.options.arguments import AnyPath, check_argument, check_arguments
+from image_core.options.upscale import AsPublished, Engine, Precision, UpscaleOptions
+from image_core.reporting.remarks import add_prefix
 from image_core.upscalers.interface import Upscaler
 from osediff_video.api.errors import naming_arguments
 from osediff_video.api.loading import Backend, as_path, complete_options, load_for_job, note_default_scale
 from osediff_video.chain import list_image_stages
+from osediff_video.files.target import check_image_target, default_image_target
 from osediff_video.images.held import Held, give_image, take_image
 from osediff_video.images.image_file import ImageFile, read_image
-from osediff_video.output_format import output_size
+from osediff_video.planning.output_format import output_size
 from osediff_video.sources.names import resolved_label
 from osediff_video.stage import Stage, checked_stages
-from osediff_video.target import check_image_target, default_image_target
 
 
 @overload

@@ -8,13 +8,13 @@ from os import PathLike
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from image_core.arguments import AnyPath
 from image_core.models.catalogue import advised_scale
-from image_core.options import Engine, Precision, UpscaleOptions
+from image_core.options.arguments import AnyPath
+from image_core.options.upscale import Engine, Precision, UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import Upscaler
-from osediff_video.options import VideoOptions
-from osediff_video.resolve.job import resolve_job
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.resolve import resolve_job
 
 
 class Backend(NamedTuple):

@@ -4,14 +4,14 @@ from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple, TypeVar
 
-from image_core.arguments import AnyPath
 from image_core.models.catalogue import advised_scale
-from image_core.options import UpscaleOptions
+from image_core.options.arguments import AnyPath
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.interface import Upscaler
 from osediff_video.api.loading import has_default_scale
-from osediff_video.encoding import Encoding
-from osediff_video.options import VideoOptions
-from osediff_video.resolve.presets import read_preset
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.presets import read_preset
 
 Options = TypeVar("Options", UpscaleOptions, VideoOptions, Encoding)
 

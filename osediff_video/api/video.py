@@ -8,33 +8,36 @@ from fractions import Fraction
 from functools import partial
 from pathlib import Path
 
-from image_core.arguments import AnyPath, check_arguments
-from image_core.options import Engine, Precision, UpscaleOptions
+from image_core.options.arguments import AnyPath, check_arguments
+from image_core.options.upscale import Engine, Precision, UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import Upscaler
 from osediff_video.api.errors import naming_arguments
 from osediff_video.api.folders import refuse_clips
 from osediff_video.api.loading import Backend, as_path, complete_options, load_for_job, note_default_scale
 from osediff_video.api.presets import Arguments, apply_preset
-from osediff_video.encoding import Encoding
+from osediff_video.chain import build_pipeline
+from osediff_video.files.suffixes import PIPE
+from osediff_video.files.target import default_target
 from osediff_video.images.held import Held
 from osediff_video.job.begin import plan_run
 from osediff_video.job.edits import keep_edits
 from osediff_video.job.resume import choose_job_model, report_clips, resumed_backend
 from osediff_video.media.writing.samples import rgb_of
-from osediff_video.options import Order, VideoOptions
-from osediff_video.output_format import video_size
-from osediff_video.parsing import AUTO_ASPECT, AUTO_CROP, exact_rate
-from osediff_video.plan import VideoPlan, deciding_factor, plan_pipe
-from osediff_video.run import Progress, Result, build_pipeline, upscale_planned
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.parsing import AUTO_ASPECT, AUTO_CROP, exact_rate
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.order import Order
+from osediff_video.planning.output_format import video_size
+from osediff_video.planning.plan import VideoPlan, deciding_factor, plan_pipe
+from osediff_video.run.video import Result, upscale_planned
 from osediff_video.sources.arrays import ArraySource
 from osediff_video.sources.aspect import with_aspect
 from osediff_video.sources.cropping import cropped_images
 from osediff_video.sources.folder import is_sequence
 from osediff_video.sources.names import resolved_label
 from osediff_video.stage import Stage, checked_stages
-from osediff_video.suffixes import PIPE
-from osediff_video.target import default_target
+from osediff_video.types.progress import Progress
 
 MAX_FPS = 1000
 

@@ -9,7 +9,7 @@ from typing import cast
 import numpy as np
 from PIL import Image
 
-from image_core.remarks import Remark
+from image_core.reporting.remarks import Remark
 from osediff_video.images import deep, png, profiles
 from osediff_video.images.decoded import Decoded, check_memory
 from osediff_video.images.embedded import find_turn, parse_block, read_embedded, read_tiff_tags, turn_metadata

@@ -15,6 +15,8 @@ from numpy.typing import NDArray
 from image_core.errors import ImageError, OutputError, ReadError
 from image_core.images import get_white, resize_bicubic, to_eight_bit
 from image_core.storage.reading import retry_read
+from osediff_video.files.placing import put_in_place
+from osediff_video.files.suffixes import RAW_IMAGES, is_video
 from osediff_video.images import profiles
 from osediff_video.images.conversion import (
     Background,
@@ -35,8 +37,6 @@ from osediff_video.images.record import Record, with_record
 from osediff_video.images.sampling import Sampling
 from osediff_video.metadata.exif import HEADER, JPEG_ROOM, pack_exif, parse_exif, replace_thumbnail, resize_exif
 from osediff_video.metadata.xmp import strip_padding
-from osediff_video.placing import put_in_place
-from osediff_video.suffixes import RAW_IMAGES, is_video
 from osediff_video.types import ColorTags, ImageArray, Plane
 
 OPAQUE = (*JPEG, ".bmp")

@@ -9,8 +9,8 @@ from humanize import naturalsize
 from image_core.device.free_memory import free_ram
 from image_core.errors import NotFiniteError, OutputError
 from image_core.images import ImageArray, factor_between, scaled_size, with_depth
-from image_core.options import AsPublished
-from image_core.remarks import Remark
+from image_core.options.upscale import AsPublished
+from image_core.reporting.remarks import Remark
 from image_core.upscalers.interface import Size, Upscaler
 from osediff_video.color.curves import HARDLY, apply_curves
 from osediff_video.color.fading import find_obstacle, fit_curves, sample_tones

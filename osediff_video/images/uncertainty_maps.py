@@ -13,11 +13,11 @@ from PIL.PngImagePlugin import PngInfo
 
 from image_core.errors import OutputError
 from image_core.images import to_eight_bit
-from image_core.options import Draws
+from image_core.options.upscale import Draws
 from image_core.storage.files import replacing
 from image_core.upscalers.uncertainty import Spread
+from osediff_video.files.target import name_edited
 from osediff_video.images.png import HEADER_END, with_chunks
-from osediff_video.target import name_edited
 from osediff_video.types import ImageArray
 
 UNITS_PER_LEVEL = 256

@@ -2,16 +2,16 @@
 
 from dataclasses import replace
 
+from osediff_video.files.suffixes import PIPE, job_folder, split_pattern
+from osediff_video.files.target import check_not_in_use, check_target, check_video_name
 from osediff_video.job.finished import Finished, find_finished
 from osediff_video.job.identity import is_unchanged
 from osediff_video.job.manifest import describe_options
 from osediff_video.job.other_container import read_unfinished
 from osediff_video.media.writing.encoder_check import check_memory
-from osediff_video.options import Order
-from osediff_video.plan import VideoPlan, plan_video
-from osediff_video.sources.kept_names import resolve_frame_names
-from osediff_video.suffixes import PIPE, job_folder, split_pattern
-from osediff_video.target import check_not_in_use, check_target, check_video_name
+from osediff_video.planning.kept_names import resolve_frame_names
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import VideoPlan, plan_video
 
 SHAPING = {"deinterlace", "auto_size", "aspect"}
 """Options that the plan needs, and for which a job may have had another default or another value of its preset."""

@@ -8,16 +8,16 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from osediff_video.files.suffixes import PIPE
+from osediff_video.media.demuxing.timeline import FIELD_PICTURES, LONGEST_REORDERING
 from osediff_video.media.reading.packet_times import PacketTimes, read_packet_times
 from osediff_video.media.reading.reader import VideoSource
-from osediff_video.media.reading.timeline import FIELD_PICTURES, LONGEST_REORDERING
 from osediff_video.media.writing.segment import Segment
-from osediff_video.plan import VideoPlan
+from osediff_video.planning.plan import VideoPlan
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.cropping import CroppedSource
 from osediff_video.sources.folder import FolderSource
 from osediff_video.stage import compute_output_format
-from osediff_video.suffixes import PIPE
 from osediff_video.types import Faults
 
 Seconds = NDArray[np.float64]

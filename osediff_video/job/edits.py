@@ -5,10 +5,10 @@ from pathlib import Path
 from typing import Literal
 
 from image_core.errors import OutputError
+from osediff_video.files.target import list_content, name_edited
 from osediff_video.job.attributes import has_record
 from osediff_video.job.finished import find_finished, record_file
 from osediff_video.job.made_images import had_image, is_made_image
-from osediff_video.target import list_content, name_edited
 
 Origin = Literal["result", "edited", "unknown"]
 """What stands at a target: an unchanged result, a result that was changed since, or a file that is not recognised."""

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TypeVar
 
 from osediff_video.media.writing.encoder import EncoderPlan
-from osediff_video.plan import VideoPlan
+from osediff_video.planning.plan import VideoPlan
 
 T = TypeVar("T")
 

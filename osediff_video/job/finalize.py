@@ -7,10 +7,12 @@ from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
-from image_core.activity import announce, doing
 from image_core.errors import OutputError
+from image_core.reporting.activity import announce, doing
 from image_core.storage.files import flush_to_disk, sync_folder
 from image_core.storage.reading import RETRIED
+from osediff_video.files.placing import put_in_place
+from osediff_video.files.suffixes import PIPE
 from osediff_video.images.record import describe
 from osediff_video.job.coverage import Gap, describe_gaps, find_gaps, read_source_times
 from osediff_video.job.edits import KeepEdits
@@ -35,10 +37,8 @@ from osediff_video.media.writing.headers import decoding_differences
 from osediff_video.media.writing.reencode import PassProgress
 from osediff_video.media.writing.segment import Segment
 from osediff_video.media.writing.subtitle_files import write_subtitle_files
-from osediff_video.placing import put_in_place
-from osediff_video.plan import VideoPlan
+from osediff_video.planning.plan import VideoPlan
 from osediff_video.sources.sampling import find_sampling
-from osediff_video.suffixes import PIPE
 from osediff_video.types import Faults, Jump, number_of
 
 

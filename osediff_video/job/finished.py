@@ -15,12 +15,12 @@ import platformdirs
 
 from image_core.errors import OseDiffError
 from image_core.storage.sealed import read_sealed, write_sealed
+from osediff_video.files.suffixes import HOLD_ROTATION
 from osediff_video.job.attributes import attach_record, read_attached
 from osediff_video.job.identity import Identity, compute_signature, is_unchanged, stamp_of
 from osediff_video.job.manifest import Manifest, extract_weights
 from osediff_video.migrations.settings import migrate_manifest
-from osediff_video.plan import VideoPlan
-from osediff_video.suffixes import HOLD_ROTATION
+from osediff_video.planning.plan import VideoPlan
 
 MOST_RECORDS = 10_000  # two for each result
 

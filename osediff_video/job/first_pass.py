@@ -4,12 +4,12 @@ from dataclasses import asdict, dataclass
 from fractions import Fraction
 from pathlib import Path
 
-from image_core.controls import Controls
 from image_core.errors import OutputError
+from image_core.options.controls import Controls
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.color.curves import Curves, parse_curves
 from osediff_video.job.order import order_from, order_values
-from osediff_video.options import Order
+from osediff_video.planning.order import Order
 from osediff_video.types import Bookmark, Faults, Jump
 
 FILE = "survey.json"

@@ -12,9 +12,10 @@ from pathlib import Path
 from types import TracebackType
 from typing import Self
 
-from image_core.activity import doing
-from image_core.arguments import check_arguments
 from image_core.errors import MediaError, OseDiffError, OtherJobError, OutputError
+from image_core.options.arguments import check_arguments
+from image_core.reporting.activity import doing
+from osediff_video.files.suffixes import job_folder
 from osediff_video.job.first_pass import FirstPass, read_first_pass, remove_first_pass
 from osediff_video.job.identity import Identity, identify, identify_beside, is_unchanged
 from osediff_video.job.locks import LOCK, Hold, RangeOfJob, WholeJob
@@ -25,7 +26,6 @@ from osediff_video.job.replaced_frames import forget_damaged_frame, has_same_sta
 from osediff_video.media.writing.segment import Segment, load_segment, load_segments
 from osediff_video.migrations.jobs import migrate_files
 from osediff_video.sources.folder import DamagedFrameError
-from osediff_video.suffixes import job_folder
 
 
 @check_arguments

@@ -9,13 +9,13 @@ from statistics import fmean
 import av
 
 from image_core.errors import OseDiffError
+from osediff_video.files.suffixes import job_folder
 from osediff_video.media.bitrates import audio_bytes_per_s
 from osediff_video.media.writing.frames import measure_image, stored_frames
 from osediff_video.media.writing.room import available_bytes, count_sequence_peak, peak_bytes, shortage
 from osediff_video.media.writing.segment import Segment
-from osediff_video.plan import VideoPlan
+from osediff_video.planning.plan import VideoPlan
 from osediff_video.sources.sampling import find_sampling
-from osediff_video.suffixes import job_folder
 
 ENOUGH_SHARE, ENOUGH_SEGMENTS = 0.1, 15
 """A tenth of the video, or a minute: the first seconds of a film are titles, which compress to almost nothing."""

@@ -12,7 +12,7 @@ from osediff_video.job.coverage import Gap, describe_gaps, find_gaps, list_times
 from osediff_video.job.folder import Job, group_consecutive
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.writing.segment import Segment
-from osediff_video.plan import VideoPlan
+from osediff_video.planning.plan import VideoPlan
 from osediff_video.types import Faults
 
 MOST_REREAD = 8

@@ -13,8 +13,8 @@ from pathlib import Path
 from image_core.errors import MediaError
 from image_core.storage.files import sha256
 from image_core.storage.reading import open_input, retry_read
+from osediff_video.files.suffixes import PIPE
 from osediff_video.sources.folder import is_sequence, list_frames
-from osediff_video.suffixes import PIPE
 
 BLOCK_BYTES = 1 << 20
 SAMPLES = 32

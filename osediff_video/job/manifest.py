@@ -10,15 +10,17 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from image_core.errors import OutputError
-from image_core.migrations.jobs import map_former_digest
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.storage.files import sha256
-from osediff_video.encoding import Encoding
 from osediff_video.job.encoder_pace import encoder_for_device
 from osediff_video.job.preset import bundled_preset
-from osediff_video.options import Detected, VideoOptions, option_specs
-from osediff_video.plan import VideoPlan, get_detected
+from osediff_video.migrations.weights import map_former_digest
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.specs import option_specs
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.plan import VideoPlan, get_detected
 from osediff_video.shots.overrides import choose_detail_every, is_multi_frame
+from osediff_video.sources.detected import Detected
 from osediff_video.stage import Stage
 
 if TYPE_CHECKING:

@@ -5,9 +5,10 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any, get_args
 
-from osediff_video.encoding import Encoding
 from osediff_video.migrations.jobs import migrate_order
-from osediff_video.options import Order, VideoOptions
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.order import Order
 
 FIELDS = VideoOptions.__dataclass_fields__
 FRACTIONS = [name for name, field in FIELDS.items() if Fraction in (field.type, *get_args(field.type))]

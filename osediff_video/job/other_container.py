@@ -5,12 +5,12 @@ from contextlib import suppress
 from pathlib import Path
 
 from image_core.errors import OseDiffError, OutputError
+from osediff_video.files.suffixes import CONTAINERS, ending
 from osediff_video.job.folder import job_folder
 from osediff_video.job.identity import is_unchanged
 from osediff_video.job.locks import WholeJob
 from osediff_video.job.manifest import Manifest
 from osediff_video.job.record import MANIFEST, Record, read_record
-from osediff_video.suffixes import CONTAINERS, ending
 
 
 def jobs_of_other_containers(target: Path) -> Iterator[tuple[Path, Path]]:

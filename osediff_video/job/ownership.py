@@ -9,7 +9,7 @@ from pathlib import Path
 
 from image_core.errors import OutputError
 from image_core.storage.permissions import create_folder, reset_windows_acl
-from osediff_video.litter import is_litter
+from osediff_video.files.system_files import is_litter
 
 OUR_NAME = re.compile(
     r"manifest\.json(\.part)?|(\d+-\d+\.)?lock|(prompts|survey|damaged)\.json|tones\.npy|\d{5,}\.(json|mkv)(\.part)?"

@@ -6,11 +6,11 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from image_core.errors import OutputError
+from osediff_video.files.placing import put_in_place
 from osediff_video.images import image_file
 from osediff_video.images.decode import first_line
 from osediff_video.job.edits import keep_edits, recognise_image
 from osediff_video.job.made_images import record_image
-from osediff_video.placing import put_in_place
 
 
 @contextmanager

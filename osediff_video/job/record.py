@@ -10,7 +10,7 @@ from osediff_video.job.identity import Identity, identify
 from osediff_video.job.manifest import Manifest
 from osediff_video.media.deinterlace import Deinterlacer
 from osediff_video.migrations.jobs import JOB_FORMAT, Migrated, migrate_job
-from osediff_video.options import Detected
+from osediff_video.sources.detected import Detected
 from osediff_video.types import Crop, Window
 
 MANIFEST = "manifest.json"

@@ -12,10 +12,11 @@ from typing import Any
 from image_core.device.memory import Workload
 from image_core.kernel.choice import NO_KERNEL
 from image_core.kinds import CONTROLS
-from image_core.models.choice import is_partner
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
+from image_core.upscalers.choice import is_partner
 from image_core.upscalers.clips import ClipUpscaler
 from image_core.upscalers.interface import Upscaler
+from osediff_video.files.suffixes import PIPE, split_pattern
 from osediff_video.job.begin import find_earlier
 from osediff_video.job.encoder_pace import lift_thread_limit
 from osediff_video.job.finished import Finished
@@ -23,10 +24,10 @@ from osediff_video.job.folder import Job
 from osediff_video.job.gaps import repair_earlier_job
 from osediff_video.job.manifest import DEFAULTS, Manifest
 from osediff_video.job.other_container import read_unfinished
-from osediff_video.options import Order, VideoOptions
-from osediff_video.plan import VideoPlan, deciding_factor
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import VideoPlan, deciding_factor
 from osediff_video.stages.clips import describe_clips
-from osediff_video.suffixes import PIPE, split_pattern
 from osediff_video.types import ColorTags
 
 PRECISIONS = {"float32": "fp32", "float16": "fp16", "bfloat16": "bf16", "float32 bfloat16": "mixed"}

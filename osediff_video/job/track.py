@@ -10,7 +10,7 @@ from osediff_video.media.writing.constant_rate import at_constant_rate, constant
 from osediff_video.media.writing.headers import share_header
 from osediff_video.media.writing.reencode import PassProgress, reencode
 from osediff_video.media.writing.segment import Segment
-from osediff_video.plan import VideoPlan
+from osediff_video.planning.plan import VideoPlan
 from osediff_video.types import MILLISECOND
 
 WITH_PULLDOWN = ("mpeg2video", "h264", "vc1")

@@ -13,10 +13,10 @@ from av.video.stream import VideoStream
 
 from image_core.errors import MediaError
 from image_core.storage.reading import describe_failure
-from osediff_video.media.reading.feed import Feed
-from osediff_video.media.reading.stdin import Replay, standard_input
-from osediff_video.media.reading.timeline import with_true_stamps
-from osediff_video.suffixes import PIPE
+from osediff_video.files.suffixes import PIPE
+from osediff_video.media.demuxing.feed import Feed
+from osediff_video.media.demuxing.stdin import Replay, standard_input
+from osediff_video.media.demuxing.timeline import with_true_stamps
 
 DECODER_THREADS = 4
 IO_TIMEOUT_S = 60.0

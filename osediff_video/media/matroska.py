@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import BinaryIO
 
 from image_core.storage.reading import open_input
-from osediff_video.media.reading.track_header import SEGMENT, TRACK, TRACKS, elements
+from osediff_video.media.demuxing.track_header import SEGMENT, TRACK, TRACKS, elements
 
 SEEK_HEAD, SEEK, SEEK_POSITION, CLUSTER = 0x114D9B74, 0x4DBB, 0x53AC, 0x1F43B675
 INFO, PREVIOUS, NEXT = 0x1549A966, 0x3CB923, 0x3EB923

@@ -16,13 +16,13 @@ from numpy.typing import NDArray
 
 from image_core.errors import MediaError
 from image_core.storage.reading import suppress_damage
+from osediff_video.files.suffixes import PIPE
 from osediff_video.media.color import guess_matrix, is_rgb
 from osediff_video.media.container import open_container, pipe_advice, readable_packets, reason, ticks, video_stream
-from osediff_video.media.reading.file_end import end_of, tagged_duration
-from osediff_video.media.reading.timeline import FALLBACK_RATE, frame_rate
-from osediff_video.media.reading.track_header import chroma_siting, cropping
+from osediff_video.media.demuxing.timeline import FALLBACK_RATE, frame_rate
+from osediff_video.media.demuxing.track_header import chroma_siting, cropping
+from osediff_video.media.file_end import end_of, tagged_duration
 from osediff_video.media.yuv import sampling_of
-from osediff_video.suffixes import PIPE
 from osediff_video.types import UPRIGHT, ColorTags, Light, Orientation, VideoInfo
 from osediff_video.types.color import BT709, RGB, UNSAID
 

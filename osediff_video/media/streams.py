@@ -17,10 +17,10 @@ from osediff_video.media.audio import AudioTranscoder
 from osediff_video.media.chapters import carried_chapters
 from osediff_video.media.container import UnreadableError, open_container, readable_packets, video_stream
 from osediff_video.media.cut import Cut
+from osediff_video.media.demuxing.timeline import Timeline, frame_rate
 from osediff_video.media.file_tags import carried_tags, timecode_at
 from osediff_video.media.payload import PayloadDigest, Payloads, is_content, numbered
 from osediff_video.media.reading.edits import Edits
-from osediff_video.media.reading.timeline import Timeline, frame_rate
 from osediff_video.media.remux import StreamCopy, SubtitleConverter, SubtitleMerger, SubtitleMover, SubtitleUnpacker
 from osediff_video.media.slow_motion import AudioStretcher, slow_packet
 from osediff_video.media.stream_plan import StreamPlan, add_attachment, add_copy

@@ -13,9 +13,9 @@ import torch
 from image_core.device.installation import import_complaint
 from image_core.errors import CheckpointError, ImageError, ModelNotFoundError
 from image_core.images import to_tensor
-from image_core.perceptual import LPIPS_LEAST_SIDE_PX, load_lpips
-from osediff_video.litter import is_litter
-from osediff_video.suffixes import is_image
+from image_core.networks.perceptual import LPIPS_LEAST_SIDE_PX, load_lpips
+from osediff_video.files.suffixes import is_image
+from osediff_video.files.system_files import is_litter
 from osediff_video.types import ImageArray
 
 

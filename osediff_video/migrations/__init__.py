@@ -1,1 +1,1 @@
-"""Convert the jobs and presets that earlier releases stored to today's form."""
+"""Convert the jobs, results and presets that earlier releases stored to the current form."""

@@ -11,10 +11,11 @@ from osediff_video.media.deinterlace import Deinterlacer
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.bars import find_bars, sample_frames
 from osediff_video.media.reading.reader import VideoSource
-from osediff_video.options import Detected, VideoOptions
-from osediff_video.parsing import AUTO_CROP
+from osediff_video.options.parsing import AUTO_CROP
+from osediff_video.options.video import VideoOptions
 from osediff_video.sources.animation import is_animation
 from osediff_video.sources.cropping import sampled_images
+from osediff_video.sources.detected import Detected
 from osediff_video.sources.interlacing import detect_fields, may_be_interlaced
 from osediff_video.sources.open import open_source
 from osediff_video.types import Crop, VideoInfo, Window

@@ -6,14 +6,14 @@ from pathlib import Path
 from typing import Any
 
 from image_core.errors import OutputError
-from image_core.option_spec import specs_of
+from image_core.options.spec import specs_of
 from image_core.storage.sealed import read_sealed
 from osediff_video.migrations import first_release
 from osediff_video.migrations.detection import recover_detected
 from osediff_video.migrations.rotation import find_unrotated, rotate_segments, rotate_settings
 from osediff_video.migrations.settings import guess_usual, migrate_manifest
+from osediff_video.options.video import VideoOptions
 from osediff_video.types import VideoInfo
-from osediff_video.video_options import VideoOptions
 
 JOB_FORMAT = 5
 

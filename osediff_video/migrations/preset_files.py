@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from image_core.migrations.model_names import migrate_model_name
+from osediff_video.migrations.model_names import migrate_model_name
 
 
 def migrate_preset(values: dict[str, Any]) -> dict[str, Any]:

@@ -7,15 +7,15 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
-from image_core.activity import doing
+from image_core.reporting.activity import doing
 from image_core.storage.files import sync_folder
+from osediff_video.files.suffixes import HOLD_ROTATION, ending
 from osediff_video.media.probe import probe
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.media.writing.reencode import encode
 from osediff_video.media.writing.segment import load_segments
 from osediff_video.media.writing.tags import encoded_siting
 from osediff_video.sources.animation import is_animation
-from osediff_video.suffixes import HOLD_ROTATION, ending
 from osediff_video.types import UPRIGHT, ColorTags, VideoInfo
 
 

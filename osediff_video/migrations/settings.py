@@ -4,9 +4,9 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from image_core.migrations.jobs import replaces, to_present_names
-from osediff_video.options import option_specs
-from osediff_video.suffixes import FRAME_NAMES
+from osediff_video.files.suffixes import FRAME_NAMES
+from osediff_video.migrations.weights import replaces, to_present_names
+from osediff_video.options.specs import option_specs
 
 OPTIONS_IN_0_2_0 = frozenset({
     "scale", "prompt", "color_fix", "negative_prompt", "guidance", "strength", "adaptive", "lora_scale", "keep_tones",

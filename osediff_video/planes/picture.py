@@ -8,12 +8,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.color import fix_plane_colors, resize_bilinear
-from image_core.compact.doubler import Doubled, Floats
-from image_core.compact.images import add_source_chroma
-from image_core.controls import LEAST_DENOISE, Controls, given_controls
 from image_core.images import ImageArray, to_eight_bit
 from image_core.kernel.expression import sum_weighted
-from image_core.local_strength.degradation import measure_degradation
+from image_core.networks.compact.doubler import Doubled, Floats
+from image_core.networks.local_strength.degradation import measure_degradation
+from image_core.options.controls import LEAST_DENOISE, Controls, given_controls
+from image_core.upscalers.compact_images import add_source_chroma
 from osediff_video.media.writing.samples import planes_of
 from osediff_video.planes.resampling import Layout, make_layout, read_resampled, resample
 from osediff_video.planes.yuv import read_resized, resize_plane

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from image_core.errors import MediaError
 from image_core.storage.text import read_text
-from osediff_video.parsing import parse_time
+from osediff_video.options.parsing import parse_time
 from osediff_video.shots.edits import MOST_REACH, Edit, find_edits
 from osediff_video.types import Frame, VideoInfo
 

@@ -3,11 +3,12 @@
 from dataclasses import dataclass, replace
 from typing import Literal
 
-from image_core.controls import CALIBRATIONS, Controls
+from image_core.options.controls import CALIBRATIONS, Controls
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.restored import get_first_stage
 from osediff_video.color.curves import Curves
-from osediff_video.options import VideoOptions, list_stage_options
+from osediff_video.options.specs import list_stage_options
+from osediff_video.options.video import VideoOptions
 from osediff_video.shots.shot_list import ShotSettings
 from osediff_video.types import Frame
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
-from osediff_video.options import VideoOptions
+from osediff_video.options.video import VideoOptions
 from osediff_video.shots.cuts import SETTLED, mark_cuts, mark_listed_cuts, read_cut_list
 from osediff_video.shots.shot_list import read_shot_list
 from osediff_video.types import Frame, VideoInfo

@@ -23,10 +23,11 @@ from pathlib import Path
 from typing import Any
 
 from image_core.errors import MediaError
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.storage.text import parse_toml, read_text
-from osediff_video.options import VideoOptions, option_specs
-from osediff_video.parsing import parse_time
+from osediff_video.options.parsing import parse_time
+from osediff_video.options.specs import option_specs
+from osediff_video.options.video import VideoOptions
 
 PER_SCENE = {spec.name: spec for spec in option_specs() if spec.per_scene}
 KEYS = ("number", "start", *PER_SCENE)

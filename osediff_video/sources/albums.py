@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
 
-from image_core.arguments import check_arguments
+from image_core.options.arguments import check_arguments
 from osediff_video.sources.folder import is_visible_image, natural_order
 
 PAIRS = 5

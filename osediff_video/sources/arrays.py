@@ -10,10 +10,10 @@ import numpy as np
 
 from image_core.errors import MediaError
 from image_core.images import ImageArray
+from osediff_video.files.suffixes import PIPE
 from osediff_video.images.hdr_stills import SRGB_TAGS
 from osediff_video.images.held import Held, give_image, take_image
 from osediff_video.images.image_file import ImageFile
-from osediff_video.suffixes import PIPE
 from osediff_video.types import Bookmark, Faults, Frame, Plane, VideoInfo
 
 

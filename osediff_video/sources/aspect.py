@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from osediff_video.parsing import AUTO_ASPECT, aspect_ratio, aspect_words
+from osediff_video.options.parsing import AUTO_ASPECT, aspect_ratio, aspect_words
 from osediff_video.types import Remark, VideoInfo
 
 SD_FRAMES = frozenset((width, height) for width in (704, 720) for height in (480, 486, 576))

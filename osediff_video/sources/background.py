@@ -9,6 +9,7 @@ from pathlib import Path
 
 from image_core.errors import OseDiffError
 from image_core.storage.reading import suppress_damage
+from osediff_video.files.suffixes import PIPE
 from osediff_video.images.conversion import GREY, Background, choose_background, describe_compositing
 from osediff_video.images.metadata import JPEG
 from osediff_video.media.reading.glimpse import glimpse
@@ -17,7 +18,6 @@ from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.cropping import CroppedSource
 from osediff_video.sources.folder import FolderSource
-from osediff_video.suffixes import PIPE
 from osediff_video.types import Frame, Source
 
 MOST_PIXELS = 5e7

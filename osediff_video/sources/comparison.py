@@ -14,7 +14,8 @@ import numpy as np
 from image_core.errors import MediaError
 from image_core.images import to_eight_bit
 from osediff_video.images.conversion import convert_picture
-from osediff_video.options import Layout, VideoOptions
+from osediff_video.options.specs import Layout
+from osediff_video.options.video import VideoOptions
 from osediff_video.sources.background import find_background
 from osediff_video.sources.open import open_source
 from osediff_video.types import MILLISECOND, Bookmark, Faults, Frame, ImageArray, Jump, Source, VideoInfo

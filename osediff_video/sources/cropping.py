@@ -8,10 +8,10 @@ from functools import lru_cache
 
 from image_core.errors import MediaError
 from image_core.images import to_eight_bit
+from osediff_video.files.suffixes import PIPE
 from osediff_video.media.reading.bars import Luma, find_bars, sample_frames
-from osediff_video.options import Detected
-from osediff_video.parsing import AUTO_CROP, parse_crop
-from osediff_video.suffixes import PIPE
+from osediff_video.options.parsing import AUTO_CROP, parse_crop
+from osediff_video.sources.detected import Detected
 from osediff_video.types import Bookmark, Crop, Faults, Frame, Jump, Planes, Remark, Source, VideoInfo, Window
 
 LEAST_BAR_SHARE = 0.05

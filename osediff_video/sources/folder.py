@@ -14,13 +14,13 @@ import numpy as np
 from image_core.errors import ImageError, MediaError, ReadError
 from image_core.images import resize_bicubic, to_eight_bit
 from image_core.storage.reading import suppress_damage
+from osediff_video.files.suffixes import IMAGES, frame_name, is_image, is_pattern, is_video, numbered, unreadable
+from osediff_video.files.system_files import is_litter
 from osediff_video.images.hdr_stills import stated_color, tagged_color, to_full_range
 from osediff_video.images.image_file import read_image
-from osediff_video.litter import is_litter
 from osediff_video.media.side_data import FRAME_METADATA
 from osediff_video.sources.frame_headers import FrameHeader, cite_frames, main_size, read_header
 from osediff_video.sources.frame_order import order_frames
-from osediff_video.suffixes import IMAGES, frame_name, is_image, is_pattern, is_video, numbered, unreadable
 from osediff_video.types import Bookmark, Faults, Frame, ImageArray, Plane, VideoInfo
 
 

@@ -4,10 +4,10 @@ from collections import Counter
 from dataclasses import replace
 from functools import lru_cache
 
+from osediff_video.files.suffixes import PIPE
 from osediff_video.media.deinterlace import Deinterlacer
 from osediff_video.media.reading.fields import ENOUGH, Fields, find_fields
-from osediff_video.options import VideoOptions
-from osediff_video.suffixes import PIPE
+from osediff_video.options.video import VideoOptions
 from osediff_video.types import Remark, VideoInfo
 
 LEAST_LINES, TALLEST_INTERLACED = 64, 1088

@@ -9,11 +9,11 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Literal, TypeVar
 
-from image_core.arguments import check_arguments
 from image_core.errors import MediaError, ReadError
+from image_core.options.arguments import check_arguments
 from image_core.storage.reading import open_input
-from osediff_video.litter import is_litter
-from osediff_video.suffixes import HEIC_IMAGES, IMAGES, UNREADABLE_IMAGES, VIDEOS
+from osediff_video.files.suffixes import HEIC_IMAGES, IMAGES, UNREADABLE_IMAGES, VIDEOS
+from osediff_video.files.system_files import is_litter
 
 Kind = Literal["image", "video", "unreadable", "other"]
 Named = TypeVar("Named", str, Path)

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from osediff_video.images.edges import fill_transparent
 from osediff_video.media.gif_tags import ONCE, gif_tags
-from osediff_video.options import VideoOptions
+from osediff_video.options.video import VideoOptions
 from osediff_video.types import Frame, Source
 
 

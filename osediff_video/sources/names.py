@@ -3,14 +3,14 @@
 from os import PathLike
 from pathlib import Path
 
-from image_core.arguments import check_arguments
 from image_core.errors import MediaError
-from image_core.options import UpscaleOptions
-from osediff_video.options import VideoOptions
-from osediff_video.parsing import AUTO_SIZE, standard_size
+from image_core.options.arguments import check_arguments
+from image_core.options.upscale import UpscaleOptions
+from osediff_video.files.suffixes import HEIC_IMAGES, PIPE, is_image, is_pattern, is_photo, numbered
+from osediff_video.files.target import default_image_target, result_name
+from osediff_video.options.parsing import AUTO_SIZE, standard_size
+from osediff_video.options.video import VideoOptions
 from osediff_video.sources.kinds import kind_of
-from osediff_video.suffixes import HEIC_IMAGES, PIPE, is_image, is_pattern, is_photo, numbered
-from osediff_video.target import default_image_target, result_name
 
 
 @check_arguments

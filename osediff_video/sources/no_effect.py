@@ -5,7 +5,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from image_core.errors import MediaError
-from osediff_video.options import VideoOptions
+from osediff_video.options.video import VideoOptions
 from osediff_video.shots.cuts import read_cut_list
 from osediff_video.types import UPRIGHT, VideoInfo
 

@@ -6,20 +6,21 @@ from fractions import Fraction
 from pathlib import Path
 
 from image_core.errors import MediaError
-from osediff_video.disc import part_advice, refuse_disc
+from osediff_video.files.disc_images import part_advice, refuse_disc
+from osediff_video.files.suffixes import PIPE, is_photo
 from osediff_video.media.file_tags import find_made, timecode_at
 from osediff_video.media.probe import as_coded, probe
 from osediff_video.media.reading.fields import Fields
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.side_data import DOLBY_VISION, find_side_data
-from osediff_video.options import Detected, VideoOptions
+from osediff_video.options.video import VideoOptions
 from osediff_video.sources.animation import AnimationSource, is_animation
 from osediff_video.sources.aspect import aspect_notes, with_aspect
 from osediff_video.sources.cropping import choose_window, crop_notes, cropped_images, cropped_info
+from osediff_video.sources.detected import Detected
 from osediff_video.sources.folder import FolderSource, is_sequence
 from osediff_video.sources.interlacing import choose_deinterlacer, deinterlaced_info, follows_combs
 from osediff_video.sources.no_effect import without_effect
-from osediff_video.suffixes import PIPE, is_photo
 from osediff_video.types import Remark, Source, VideoInfo
 from osediff_video.types.color import UNSAID
 

@@ -12,14 +12,14 @@ from typing import cast
 
 import numpy as np
 
-from image_core.activity import get_activity
 from image_core.device.memory import Size, Workload, trim_heap
 from image_core.errors import NotFiniteError
 from image_core.images import Values
+from image_core.reporting.activity import get_activity
 from image_core.step import lerp
 from image_core.upscalers.clips import Clip, ClipUpscaler
 from image_core.upscalers.interface import Request
-from osediff_video.options import VideoOptions
+from osediff_video.options.video import VideoOptions
 from osediff_video.prefetch import look_ahead, raise_if_stopped
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Dropped, Format, Stage, describe_place

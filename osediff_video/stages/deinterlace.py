@@ -5,10 +5,10 @@ from dataclasses import replace
 from functools import cached_property
 
 from image_core.engines.interface import Engine
-from osediff_video.fields.network import FieldNetworks
 from osediff_video.images.edges import fill_transparent
+from osediff_video.media.interlace.learned.network import FieldNetworks
 from osediff_video.media.interlace.refinement import Interpolated
-from osediff_video.options import VideoOptions
+from osediff_video.options.video import VideoOptions
 from osediff_video.prefetch import parallel_map
 from osediff_video.stage import Stage
 from osediff_video.types import Frame

@@ -11,7 +11,7 @@ from image_core.images import scaled_size
 from image_core.kernel.expression import Expression, read_plane
 from image_core.kernel.resampling import make_centred_filter, stretch
 from image_core.upscalers.added_detail import ramp
-from osediff_video.options import VideoOptions
+from osediff_video.options.video import VideoOptions
 from osediff_video.planes.yuv import Floats, add_changes, read_yuv, resize_plane
 from osediff_video.stage import Stage
 from osediff_video.types import Frame

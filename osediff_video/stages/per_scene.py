@@ -5,7 +5,7 @@ from contextlib import AbstractContextManager, ExitStack
 from dataclasses import replace
 from itertools import chain, islice, takewhile
 
-from osediff_video.options import VideoOptions
+from osediff_video.options.video import VideoOptions
 from osediff_video.shots.overrides import SceneOverrides, Settings
 from osediff_video.stage import Format, Stage
 from osediff_video.types import Frame

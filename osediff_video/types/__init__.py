@@ -10,7 +10,7 @@ from typing import Protocol
 import numpy as np
 
 from image_core.images import ImageArray
-from image_core.remarks import Remark
+from image_core.reporting.remarks import Remark
 from osediff_video.types.color import ColorTags
 from osediff_video.types.frame import Frame
 from osediff_video.types.geometry import UNCROPPED, UPRIGHT, Crop, Orientation, Window

@@ -8,8 +8,8 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.controls import Controls
 from image_core.images import ImageArray, get_white
+from image_core.options.controls import Controls
 from osediff_video.types.planes import Plane, Planes
 
 Samples = ImageArray | Planes

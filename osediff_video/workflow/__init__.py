@@ -1,1 +1,1 @@
-"""Hold what stands around a job: presets, folders that are watched, and what runs when a result is done."""
+"""Build batches, previews, inspection, benchmarks and clusters on single jobs."""

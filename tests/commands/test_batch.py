@@ -22,12 +22,13 @@ from cli.web_ui.planning import Planner
 from cli.web_ui.restoring import Start
 from cli.web_ui.serve import working
 from cli.web_ui.work import carry_out
-from osediff_video import Listener, Runner, Task, VideoOptions, find_sources, quoting, restore
+from osediff_video import Listener, Runner, Task, VideoOptions, find_sources, restore
 from osediff_video.images import image_file
 from osediff_video.job import identity
+from osediff_video.options import quoting
+from osediff_video.workflow.batch.hours import Hours
 from osediff_video.workflow.batch.naming import has_namesake, separate_targets
 from osediff_video.workflow.batch.walk import walk
-from osediff_video.workflow.hours import Hours
 from tests.commands.test_restore import DATE_S, invoke, plan_file, write_clip, write_photo
 from tests.media.test_sound import write_sound
 from tests.support.media_files import sample_image, write_video
@@ -330,7 +331,7 @@ def test_the_options_for_a_night_work_in_restore(family, monkeypatch):
     events = []
     monkeypatch.setattr(Hours, "are_now", lambda _: "waited" in events)
     monkeypatch.setattr(Hours, "wait", lambda _: events.append("waited"))
-    monkeypatch.setattr("osediff_video.workflow.library.stay_behind_others", lambda: events.append("background"))
+    monkeypatch.setattr("osediff_video.workflow.batch.library.stay_behind_others", lambda: events.append("background"))
     monkeypatch.setattr("osediff_video.workflow.batch.runner.run_on_done", lambda _, path: events.append(path.name))
     words = "--only-below", "120x80", "--between", "22-7", "--background", "--on-done", shutil.which("python")
     said = invoke("restore", family, "--model", "none", *words).output

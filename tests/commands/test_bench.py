@@ -8,12 +8,12 @@ import numpy as np
 import pytest
 import torch
 
-from image_core.compact.export import read_compact
 from image_core.engines import tuned
 from image_core.engines.tuned import Tuned, read_tuned
 from image_core.errors import MediaError, ModelNotFoundError
 from image_core.models.catalogue import find_model
 from image_core.models.load_generator import load_generator
+from image_core.networks.compact.export import read_compact
 from osediff_video.workflow.bench import complexity, measure, parts, peers, programs, tune, whole_runs
 from tests.commands.test_cli import run
 from tests.support.media_files import sample_image, write_video

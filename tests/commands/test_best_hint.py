@@ -2,9 +2,9 @@
 
 import pytest
 
-from image_core.community.catalogue import entries
-from image_core.community.install import write_bundle
 from image_core.models.catalogue import models_folder
+from image_core.models.download.community import write_bundle
+from image_core.networks.community.catalogue import entries
 from osediff_video import restore
 from tests.commands.test_restore import invoke, plan_file, write_clip, write_photo
 from tests.support.community_models import compact, write_model

@@ -16,8 +16,8 @@ from PIL import Image
 
 from cli.gpu_advice import card_advice
 from cli.main import COMMANDS, cli
+from osediff_video.files.target import default_target
 from osediff_video.media.probe import probe
-from osediff_video.target import default_target
 from tests.support.media_files import packets, read, read_times, sample_image, write_video
 from tests.support.rich_video import write_rich
 

@@ -11,8 +11,8 @@ from click.testing import CliRunner
 from PIL import Image
 
 from cli.main import cli
-from image_core.community.face_network import FaceNetwork, read_face_network
-from image_core.models import faces
+from image_core.models.download import faces
+from image_core.networks.community.face_network import FaceNetwork, read_face_network
 from image_core.storage.files import sha256
 from osediff_video import UpscaleOptions, upscale_image
 from osediff_video.images.image_file import read_image

@@ -11,16 +11,18 @@ from PIL import Image
 
 from cli.main import cli
 from image_core.errors import OutputError
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.storage.sealed import read_sealed, write_sealed
-from osediff_video import Encoding, VideoOptions, missing_segments, read_preset, run
-from osediff_video.farm.planning import plan_job
+from osediff_video import Encoding, VideoOptions, read_preset
 from osediff_video.job.finished import UNKNOWN_SETTINGS, record_file
 from osediff_video.job.identity import stamp_of
 from osediff_video.job.made_images import hash_path, locate_journal
 from osediff_video.migrations.settings import BEFORE_IT_EXISTED, RELEASED_PRESETS
-from osediff_video.options import Order
-from osediff_video.resolve import presets
+from osediff_video.planning import presets
+from osediff_video.planning.order import Order
+from osediff_video.run import segments as missing_segments
+from osediff_video.run import video as run
+from osediff_video.workflow.cluster.planning import plan_job
 from tests.commands.test_cli import run as command
 from tests.support.media_files import write_video
 from tests.support.plain_resize import PlainResize

@@ -81,7 +81,7 @@ def test_probe_estimates_time_and_size_on_request_and_leaves_nothing(tmp_path, m
     from tests.support.plain_resize import PlainResize
 
     monkeypatch.setattr("osediff_video.api.loading.load_upscaler", lambda *_, **__: PlainResize(2))
-    monkeypatch.setattr("osediff_video.workflow.preview.STEADY_S", 0)
+    monkeypatch.setattr("osediff_video.workflow.preview.video.STEADY_S", 0)
     source = write_video(tmp_path / "in.mp4", [512 * n for n in range(100)], size=(64, 96))
     words = [source, "--scale", "2", "--temporal", "off"]
     estimate = json.loads(run("probe", *words, "--estimate", "--json"))["estimate"]

@@ -12,7 +12,8 @@ from PIL import Image
 from cli.help import COMMON, OTHER, GroupedOption, full_help
 from cli.main import COMMANDS, cli
 from osediff_video.media.probe import probe
-from osediff_video.options import VideoOptions, option_specs
+from osediff_video.options.specs import option_specs
+from osediff_video.options.video import VideoOptions
 from tests.commands.test_cli import run
 from tests.support.media_files import read, sample_image, write_video
 
@@ -117,7 +118,7 @@ def video(tmp_path):
 @pytest.mark.integration
 def test_preview_takes_what_upscale_takes_and_means_it(video, tmp_path, monkeypatch):
     seen = []
-    from osediff_video.workflow import sample
+    from osediff_video.workflow.preview import sample
 
     plan_run = sample.plan_run
     monkeypatch.setattr(sample, "plan_run", lambda order: seen.append(order.options) or plan_run(order))

@@ -8,9 +8,9 @@ import pytest
 from cli.jobs.library import Library
 from osediff_video import UpscaleOptions
 from osediff_video.media.probe import probe
-from osediff_video.workflow import hours, library
+from osediff_video.workflow.batch import hours, library
+from osediff_video.workflow.batch.hours import Hours, parse_hours
 from osediff_video.workflow.batch.task import Task
-from osediff_video.workflow.hours import Hours, parse_hours
 from tests.commands.test_cli import run
 from tests.support.media_files import packets, write_video
 from tests.support.plain_resize import PlainResize

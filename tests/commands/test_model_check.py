@@ -11,13 +11,13 @@ from cli.main import cli
 from image_core.errors import NotFiniteError
 from image_core.models.catalogue import EMBEDDED
 from osediff_video import load_upscaler
-from osediff_video.workflow.model_check.measures import list_problems, measure_result
-from osediff_video.workflow.model_check.picture import degrade_image, read_original
-from osediff_video.workflow.model_check.run import check_model, is_check_quick
+from osediff_video.workflow.models.measures import list_problems, measure_result
+from osediff_video.workflow.models.picture import degrade_image, read_original
+from osediff_video.workflow.models.trial import check_model, is_check_quick
 from tests.support.community_models import compact, write_model
 
 FAST = "lite-x2-fast"
-FORWARD = "image_core.compact.upscaler.CompactUpscaler.forward"
+FORWARD = "image_core.upscalers.compact.CompactUpscaler.forward"
 
 
 def verify(*words, code=0):

@@ -17,9 +17,9 @@ from importlib.machinery import SourceFileLoader
 from pathlib import Path
 
 FIELDS = {
-    "osediff_video.video_options": 'made_up: float = option(1.0, help="Amount of glitter.", range=(0, 5), '
+    "osediff_video.options.video": 'made_up: float = option(1.0, help="Amount of glitter.", range=(0, 5), '
     'group="Effects", per_scene=True, before=0.0, ignored_if={"temporal": "off"})',
-    "image_core.options": 'mood: Literal["calm", "wild"] = option("calm", help="Kind of mood.", per_scene=True)',
+    "image_core.options.upscale": 'mood: Literal["calm", "wild"] = option("calm", help="The mood.", per_scene=True)',
 }
 get_code = SourceFileLoader.get_code
 
@@ -60,9 +60,9 @@ from osediff_video.job.manifest import Manifest, build_manifest
 from osediff_video.job.order import order_from, order_values
 from osediff_video.job.resume import job_defaults
 from osediff_video.migrations.settings import migrate_manifest
-from osediff_video.options import Order
+from osediff_video.options.specs import Order
 from tests.support.plain_resize import PlainResize
-from osediff_video.plan import plan_video
+from osediff_video.planning.plan import plan_video
 from osediff_video.shots.shot_list import read_shot_list
 
 try:

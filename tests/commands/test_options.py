@@ -13,7 +13,7 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from osediff_video import Encoding, VideoOptions, option_specs
 from osediff_video.workflow.batch.images import ImageWork
 from osediff_video.workflow.batch.videos import VideoWork, load_job_model
@@ -142,13 +142,13 @@ def record(monkeypatch, *words):
     record_jobs(monkeypatch, calls)
     for farm in ("planning.plan_job", "segment_range.make_range"):
         of_farm = recorder(calls, "run", ("order", "upscaler", "segments"), ends=True)
-        monkeypatch.setattr(f"osediff_video.farm.{farm}", of_farm)
+        monkeypatch.setattr(f"osediff_video.workflow.cluster.{farm}", of_farm)
     sample = ("source", "file", "upscaler", "encoding", "options", "at_s", "seconds", "progress")
-    monkeypatch.setattr("osediff_video.workflow.sample.make_sample", recorder(calls, "run", sample, ends=True))
+    monkeypatch.setattr("osediff_video.workflow.preview.sample.make_sample", recorder(calls, "run", sample, ends=True))
     monkeypatch.setattr(
-        "image_core.models.choice.choose_model", recorder(calls, "load", ("model", "device", "precision"))
+        "image_core.upscalers.choice.choose_model", recorder(calls, "load", ("model", "device", "precision"))
     )
-    monkeypatch.setattr("osediff_video.plan.plan_video", recorder(calls, "run", ("order",), ends=True))
+    monkeypatch.setattr("osediff_video.planning.plan.plan_video", recorder(calls, "run", ("order",), ends=True))
     invoke(*words)
     return {key: value for key, value in calls.items() if key != "run.file"}  # of a temporary folder
 
@@ -209,7 +209,7 @@ def test_options_for_workers_reach_the_library(monkeypatch):
         def upscale_batch(runner, tasks, settings):
             record_call(tasks[0].order, settings, tasks[0].model, tasks[0].options, **runner.models.backend)
 
-        monkeypatch.setattr("osediff_video.farm.batch.upscale_batch", upscale_batch)
+        monkeypatch.setattr("osediff_video.workflow.cluster.batch.upscale_batch", upscale_batch)
         invoke("upscale", "in.mkv", "--scale", "2", *words)
         return calls
 
@@ -238,7 +238,9 @@ def test_options_for_workers_reach_the_library(monkeypatch):
 def test_every_option_of_assemble_reaches_the_library(monkeypatch):
     def call(*words):
         calls = {}
-        monkeypatch.setattr("osediff_video.farm.joining.assemble_job", recorder(calls, "call", ("target",), ends=True))
+        monkeypatch.setattr(
+            "osediff_video.workflow.cluster.assemble.assemble_job", recorder(calls, "call", ("target",), ends=True)
+        )
         invoke("assemble", "out.mkv", *words)
         return calls
 
@@ -252,7 +254,7 @@ def test_every_option_of_assemble_reaches_the_library(monkeypatch):
 def test_preview_writes_where_it_is_told(here, monkeypatch):
     calls = {}
     check = recorder(calls, "check", ("source", "target", "overwrite"), ends=True)
-    monkeypatch.setattr("osediff_video.target.check_target", check)
+    monkeypatch.setattr("osediff_video.files.target.check_target", check)
     invoke("preview", "in.mkv")
     assert calls["check.target"] == here / "in_preview.mp4" and calls["check.overwrite"] is False
     invoke("preview", "in.mkv", "--output", "OTHER.mkv", "--overwrite")
@@ -265,7 +267,9 @@ def test_every_option_of_compare_reaches_the_library(monkeypatch):
         calls = {}
         monkeypatch.setattr("osediff_video.sources.comparison.open_comparison",
                             recorder(calls, "open", ("first", "second", "layout")))  # fmt: skip
-        monkeypatch.setattr("osediff_video.plan.plan_opened", recorder(calls, "run", ("opened", "order"), ends=True))
+        monkeypatch.setattr(
+            "osediff_video.planning.plan.plan_opened", recorder(calls, "run", ("opened", "order"), ends=True)
+        )
         invoke("compare", "in.mkv", "in.mkv", *words)
         return calls
 
@@ -285,7 +289,7 @@ def test_every_option_of_watch_reaches_the_library(monkeypatch):
         monkeypatch.setattr("osediff_video.api.loading.load_upscaler", load)
         record_jobs(monkeypatch, calls)
         files = recorder(calls, "files", ("folder", "settle_s"), result=[Path("IN/in.mkv")])
-        monkeypatch.setattr("osediff_video.workflow.watch.complete_files", files)
+        monkeypatch.setattr("osediff_video.workflow.batch.watch.complete_files", files)
         invoke("watch", "IN", "-o", "OUT", "--scale", "2", *words)
         return calls
 
@@ -313,7 +317,7 @@ def test_every_option_of_still_reaches_the_library(monkeypatch):
     def call(*words):
         calls = {}
         make = recorder(calls, "still", ("source", "target"), ends=True)
-        monkeypatch.setattr("osediff_video.workflow.still.still", make)
+        monkeypatch.setattr("osediff_video.workflow.preview.still.still", make)
         invoke("still", "in.mkv", "--at", "2", "-o", "out.png", *words)
         return calls
 

@@ -58,8 +58,8 @@ MODELS = {
 
 
 CALLED = {
-    "models pull": ("image_core.models.downloads.pull", ("name", "target")),
-    "models import": ("image_core.models.official.make_bundle", ("parts", "target")),
+    "models pull": ("image_core.models.download.pull.pull", ("name", "target")),
+    "models import": ("image_core.models.importers.osediff.make_bundle", ("parts", "target")),
     "models mix": ("image_core.models.mixing.mix_models", ("first", "second", "share", "target", "card")),
 }
 
@@ -69,7 +69,7 @@ CALLED = {
 def test_every_option_of_models_reaches_the_library(command, monkeypatch):
     words, rows = MODELS[command]
     assert OPTIONS[command] == set(rows)
-    monkeypatch.setattr("image_core.models.importing.identify_file", lambda _: ("sd21", "weights"))
+    monkeypatch.setattr("image_core.models.importers.detect.identify_file", lambda _: ("sd21", "weights"))
 
     def call(*more):
         calls = {}

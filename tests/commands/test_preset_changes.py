@@ -6,9 +6,9 @@ from click.testing import CliRunner
 
 from cli.main import cli
 from osediff_video import read_preset
-from osediff_video.farm.planning import plan_job
 from osediff_video.job.begin import plan_run
-from osediff_video.options import Order
+from osediff_video.planning.order import Order
+from osediff_video.workflow.cluster.planning import plan_job
 from tests.support.plain_resize import PlainResize
 from tests.support.released_jobs import rewrite_job
 

@@ -7,11 +7,11 @@ import pytest
 
 from cli.main import cli
 from cli.model_options import image_options
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from osediff_video import Encoding, PresetError, VideoOptions, read_preset
 from osediff_video import probe as plan_of
 from osediff_video.media.probe import probe
-from osediff_video.resolve.presets import SHIPPED, preset_names, preset_text
+from osediff_video.planning.presets import SHIPPED, preset_names, preset_text
 from tests.commands.test_cli import run
 from tests.support.media_files import write_video
 

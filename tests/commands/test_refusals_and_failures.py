@@ -18,11 +18,11 @@ from cli.jobs.progress import JsonVideoPrinter
 from cli.jobs.sources import sources_below
 from cli.main import cli
 from image_core.errors import MediaError
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from osediff_video import VideoOptions
 from osediff_video.media.verify import Verification
 from osediff_video.metrics.video import dense_flow
-from osediff_video.run import Result
+from osediff_video.run.video import Result
 from osediff_video.types import Faults
 from tests.commands.test_cli import run
 from tests.support.media_files import sample_image, write_video
@@ -65,7 +65,7 @@ def test_one_failure_among_several_is_an_exit_code(video, tmp_path, monkeypatch)
             raise MediaError(f"{plan.path}: its frames are gone")
         return Result(plan.target, 7, 0, 1.0, (), Faults(), None)
 
-    monkeypatch.setattr("osediff_video.run.upscale_planned", upscale_planned)
+    monkeypatch.setattr("osediff_video.run.video.upscale_planned", upscale_planned)
     (tmp_path / "out").mkdir()
     output = run("upscale", video, other, "-o", tmp_path / "out", code=1)
     assert "its frames are gone" in output and f"{tmp_path / 'out' / 'other_x4.mp4'}: 7 frames" in output
@@ -82,7 +82,7 @@ def test_a_stopped_command_says_so_and_fails(video, tmp_path, monkeypatch):
     def upscale_planned(*_, **__):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("osediff_video.run.upscale_planned", upscale_planned)
+    monkeypatch.setattr("osediff_video.run.video.upscale_planned", upscale_planned)
     assert "stopped; 0 frames are kept" in run("upscale", video, "-o", tmp_path / "out.mkv", code=1)
 
 
@@ -238,7 +238,7 @@ def test_a_preview_shows_the_same_part_of_the_input(video, monkeypatch):
         asked.append(words)
         raise MediaError("enough")
 
-    monkeypatch.setattr("osediff_video.workflow.sample.make_sample", lambda *_: SimpleNamespace(part=part))
+    monkeypatch.setattr("osediff_video.workflow.preview.sample.make_sample", lambda *_: SimpleNamespace(part=part))
     monkeypatch.setattr("osediff_video.sources.comparison.open_comparison", open_comparison)
     run("preview", video, code=1)
     assert asked[0][0] == video and asked[0][2:] == ("side", part)

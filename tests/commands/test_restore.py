@@ -19,7 +19,7 @@ from PIL import Image
 from cli.main import cli
 from cli.printing import printable
 from osediff_video import OseDiffError, Restorer, find_sources, restore
-from osediff_video.quoting import join_arguments
+from osediff_video.options.quoting import join_arguments
 from tests.media.test_sound import write_sound
 from tests.support.media_files import read, sample_image, write_video
 

@@ -14,7 +14,7 @@ from click.testing import CliRunner
 
 from cli.jobs.progress import VideoPrinter
 from cli.main import cli
-from image_core.remarks import Remark
+from image_core.reporting.remarks import Remark
 from osediff_video import Progress, VideoOptions
 from osediff_video.sources.open import open_source
 from tests.commands.test_cli import ROOT, run

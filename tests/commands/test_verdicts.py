@@ -25,8 +25,8 @@ from image_core.models.catalogue import resolve_tier
 from image_core.upscalers.interface import Prediction, Upscaler
 from osediff_video import CheckpointError, OseDiffError, Runner, Task, UpscaleOptions, VideoOptions, option_specs
 from osediff_video.images.png import with_chunks
-from osediff_video.model_labels import label_model
-from osediff_video.resolve.job import resolve_job
+from osediff_video.options.model_labels import label_model
+from osediff_video.planning.resolve import resolve_job
 from tests.support.every_kind import KIND_NAMES, models  # noqa: F401
 from tests.support.media_files import write_video
 from tests.video.test_rotation_tag import write_rotated
@@ -82,7 +82,7 @@ def job(tmp_path, monkeypatch):
     monkeypatch.setattr("image_core.models.catalogue.models_folder", lambda: tmp_path / "models")
     monkeypatch.setattr("image_core.upscalers.by_name.load_choice", load)
     monkeypatch.setattr("image_core.upscalers.by_name.load_resize", load)
-    monkeypatch.setattr("osediff_video.farm.batch.open_pool", load)
+    monkeypatch.setattr("osediff_video.workflow.cluster.batch.open_pool", load)
     write_video(tmp_path / "in.mkv", [0, 40], time_base=Fraction(1, 1000), last_duration=40)
     Image.fromarray(np.zeros((16, 24, 3), np.uint8)).save(tmp_path / "in.png")
     return tmp_path
@@ -291,7 +291,7 @@ def write_rotated_source(folder):
     ],
 )
 def test_what_a_source_rules_out_gets_one_verdict(job, monkeypatch, write, settings, refusal):
-    monkeypatch.setattr("image_core.models.faces.find_file", Path)
+    monkeypatch.setattr("image_core.models.download.faces.find_file", Path)
     (job / "shots.toml").write_text("[[shot]]\nnumber = 2\nrestore_color = 1\n")
     write(job)
     options, video = build_options(settings)
@@ -310,7 +310,7 @@ def test_what_a_source_rules_out_gets_one_verdict(job, monkeypatch, write, setti
 
 @pytest.mark.integration
 def test_faces_are_restored_where_a_rotation_is_not_kept(job, monkeypatch):
-    monkeypatch.setattr("image_core.models.faces.find_file", Path)
+    monkeypatch.setattr("image_core.models.download.faces.find_file", Path)
     write_rotated_source(job)
     settings = {"faces": "auto", "keep_rotation": True}
     assert judge(partial(run_command, "upscale in.mkv -o out.gif", "fast", settings))[0] is None

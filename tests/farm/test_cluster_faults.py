@@ -13,8 +13,8 @@ import numpy as np
 import psutil
 import pytest
 
-from osediff_video.farm.board import BAD_NODE, MOST_ON_A_NODE
-from osediff_video.farm.worker import CHUNK_BYTES
+from osediff_video.workflow.cluster.board import BAD_NODE, MOST_ON_A_NODE
+from osediff_video.workflow.cluster.worker import CHUNK_BYTES
 from tests.farm.test_stretches import everything
 from tests.support.media_files import sample_image, write_video
 from tests.support.ray_nodes import (

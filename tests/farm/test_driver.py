@@ -9,18 +9,18 @@ from types import SimpleNamespace
 import pytest
 
 from image_core.errors import MediaError, ModelNotFoundError, OseDiffError, OutputError
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from osediff_video import Listener, Runner, Task
-from osediff_video.farm import worker
-from osediff_video.farm.batch import open_pool, upscale_batch
-from osediff_video.farm.board import BAD_NODE, MOST_LOSSES, MOST_ON_A_NODE, Board, Piece
-from osediff_video.farm.machines import COMPUTES, Machines
-from osediff_video.farm.options import FarmOptions, check_address
-from osediff_video.farm.worker import ModelChoice, Worker, remove_abandoned
+from osediff_video.files.suffixes import PIPE
 from osediff_video.job.folder import job_folder
-from osediff_video.options import VideoOptions
-from osediff_video.run import upscale_video
-from osediff_video.suffixes import PIPE
+from osediff_video.options.video import VideoOptions
+from osediff_video.run.video import upscale_video
+from osediff_video.workflow.cluster import worker
+from osediff_video.workflow.cluster.batch import open_pool, upscale_batch
+from osediff_video.workflow.cluster.board import BAD_NODE, MOST_LOSSES, MOST_ON_A_NODE, Board, Piece
+from osediff_video.workflow.cluster.machines import COMPUTES, Machines
+from osediff_video.workflow.cluster.options import FarmOptions, check_address
+from osediff_video.workflow.cluster.worker import ModelChoice, Worker, remove_abandoned
 from tests.farm.test_stretches import EXACT, FRAMES, SEGMENT, everything, images, video  # noqa: F401
 from tests.support.plain_resize import PlainResize
 
@@ -140,13 +140,13 @@ class Log(Listener):
 @pytest.fixture
 def run(video, tmp_path, monkeypatch):  # noqa: F811
     """Upscale by fake workers; returns the pool, the results, errors and notes."""
-    monkeypatch.setattr("osediff_video.farm.worker.load_upscaler", lambda *_, **__: PlainResize(2.0))
-    monkeypatch.setattr("osediff_video.farm.driver.GROW_S", 0.0)
+    monkeypatch.setattr("osediff_video.workflow.cluster.worker.load_upscaler", lambda *_, **__: PlainResize(2.0))
+    monkeypatch.setattr("osediff_video.workflow.cluster.driver.GROW_S", 0.0)
     (tmp_path / "scratch").mkdir()
 
     def go(*names, settings=TWO, befall=lambda *_: None, facts=None, source=video, options=QUICK, **more):
         pool = FakePool(tmp_path / "scratch", befall, facts)
-        monkeypatch.setattr("osediff_video.farm.batch.open_pool", lambda *_: pool)
+        monkeypatch.setattr("osediff_video.workflow.cluster.batch.open_pool", lambda *_: pool)
         log = Log(pool)
         targets = [PIPE if name == "-" else tmp_path / name for name in names]
         settings_of_task = {"options": CHOICE.options, "video": options, "encoding": EXACT, **more}
@@ -166,7 +166,7 @@ def whole(video, tmp_path_factory):  # noqa: F811
 
 
 def test_workers_make_the_packets_of_one_run(run, whole, tmp_path, monkeypatch):
-    monkeypatch.setattr("osediff_video.farm.worker.CHUNK_BYTES", 10_000)
+    monkeypatch.setattr("osediff_video.workflow.cluster.worker.CHUNK_BYTES", 10_000)
     outcome = run("a.mkv", "b.mkv")
     assert [result.frames for result in outcome.results] == [FRAMES] * 2 and not outcome.errors
     assert everything(tmp_path / "a.mkv") == everything(tmp_path / "b.mkv") == whole
@@ -251,14 +251,14 @@ def test_a_segment_that_ends_every_worker_is_given_up(run, tmp_path):
 
 
 def test_no_machine_with_room_is_waited_for_and_then_named(run, monkeypatch):
-    monkeypatch.setattr("osediff_video.farm.driver.WAIT_S", 0.0)
+    monkeypatch.setattr("osediff_video.workflow.cluster.driver.WAIT_S", 0.0)
     monkeypatch.setattr(FakePool, "most", 0)
     with pytest.raises(OutputError, match=r"3 cores.*--worker-cores"):
         run("a.mkv", settings=FarmOptions(cluster="auto", cores=3))
 
 
 def test_without_ray_one_line_says_how_to_get_it(run, monkeypatch):
-    monkeypatch.delitem(sys.modules, "osediff_video.farm.cluster", raising=False)
+    monkeypatch.delitem(sys.modules, "osediff_video.workflow.cluster.ray_workers", raising=False)
     monkeypatch.setitem(sys.modules, "ray", None)
     with pytest.raises(OutputError, match=r"^several workers: .*\bray\b.*pip install .*\bray\b"):
         open_pool(CHOICE, TWO, None)
@@ -281,8 +281,8 @@ def test_a_full_machine_to_which_an_input_is_shipped_gets_no_more_work(run, whol
 @pytest.mark.slow
 def test_a_segment_that_is_overtaken_arrives_nowhere(run, whole, tmp_path, monkeypatch):
     """One worker hangs while the other makes all, and would go on when the result is there."""
-    monkeypatch.setattr("osediff_video.farm.board.LEAST_SLOW_S", 0.0)
-    monkeypatch.setattr("osediff_video.farm.board.SLOW", 0.0)
+    monkeypatch.setattr("osediff_video.workflow.cluster.board.LEAST_SLOW_S", 0.0)
+    monkeypatch.setattr("osediff_video.workflow.cluster.board.SLOW", 0.0)
     first = []
 
     def befall(member, method, arguments, count):
@@ -374,7 +374,7 @@ def test_a_model_that_no_machine_has_ends_the_batch(run, monkeypatch):
     def missing(*_, **__):
         raise ModelNotFoundError("there is no model 'other' here")
 
-    monkeypatch.setattr("osediff_video.farm.worker.load_upscaler", missing)
+    monkeypatch.setattr("osediff_video.workflow.cluster.worker.load_upscaler", missing)
     with pytest.raises(OutputError, match=r"no worker.*no model 'other'"):
         run("a.mkv")
 
@@ -443,7 +443,7 @@ def test_addresses_that_are_none_or_open_to_all_are_refused(address, message):
 
 def test_a_slow_piece_is_begun_once_more_by_a_worker_that_would_be_idle(monkeypatch):
     now = [0.0]
-    monkeypatch.setattr("osediff_video.farm.board.time.monotonic", lambda: now[0])
+    monkeypatch.setattr("osediff_video.workflow.cluster.board.time.monotonic", lambda: now[0])
     board = Board()
     for index in range(3):
         board.add(Piece(0, "segment", index, 100.0))

@@ -4,9 +4,9 @@ import random
 
 import pytest
 
-from osediff_video.farm.board import MOST_RUN_FRAMES, Board, Piece, choose_run_length
-from osediff_video.options import VideoOptions
-from osediff_video.run import upscale_video
+from osediff_video.options.video import VideoOptions
+from osediff_video.run.video import upscale_video
+from osediff_video.workflow.cluster.board import MOST_RUN_FRAMES, Board, Piece, choose_run_length
 from tests.farm.test_driver import run  # noqa: F401
 from tests.farm.test_stretches import EXACT, everything, images, video  # noqa: F401
 from tests.support.media_files import write_video
@@ -36,7 +36,7 @@ def test_every_segment_is_made_once_whatever_happens_to_the_runs(seed):
 
 
 def test_the_run_of_an_overtaken_worker_goes_to_others(monkeypatch):
-    monkeypatch.setattr("osediff_video.farm.board.LEAST_SLOW_S", -1.0)
+    monkeypatch.setattr("osediff_video.workflow.cluster.board.LEAST_SLOW_S", -1.0)
     board = Board(run_lengths={0: 3}, rates=[-1.0])
     for index in range(3):
         board.add(Piece(0, "segment", index, 1.0))
@@ -55,8 +55,8 @@ def test_runs_are_long_unless_a_worker_would_be_idle(workers):
 
 @pytest.mark.integration
 def test_a_lost_worker_keeps_what_it_has_sent_and_the_bits_are_those_of_one_run(run, video, tmp_path, monkeypatch):  # noqa: F811
-    monkeypatch.setattr("osediff_video.farm.worker.load_upscaler", lambda *_, **__: HashedClips(batch=17))
-    monkeypatch.setattr("osediff_video.farm.worker.TELL_S", 0.0)
+    monkeypatch.setattr("osediff_video.workflow.cluster.worker.load_upscaler", lambda *_, **__: HashedClips(batch=17))
+    monkeypatch.setattr("osediff_video.workflow.cluster.worker.TELL_S", 0.0)
     tasks = []
 
     def befall(_, method, arguments, count):
@@ -74,7 +74,7 @@ def test_a_lost_worker_keeps_what_it_has_sent_and_the_bits_are_those_of_one_run(
 @pytest.mark.slow
 def test_overlap_and_warm_up_add_at_most_a_third_with_workers(run, tmp_path, monkeypatch):  # noqa: F811
     model = TonedClips()
-    monkeypatch.setattr("osediff_video.farm.worker.load_upscaler", lambda *_, **__: model)
+    monkeypatch.setattr("osediff_video.workflow.cluster.worker.load_upscaler", lambda *_, **__: model)
     source = write_video(tmp_path / "long.mkv", [512 * number for number in range(1500)], size=(16, 16))
     run("a.mkv", source=source, options=VideoOptions(cuts="off"))
     assert 1500 * 1.2 < model.work["decoded"] <= model.work["restored"] <= 1500 * 4 / 3

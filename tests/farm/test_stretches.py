@@ -13,16 +13,17 @@ import pytest
 from image_core.errors import OutputError
 from image_core.images import resize_bicubic
 from image_core.storage.sealed import read_sealed, write_sealed
-from osediff_video.encoding import Encoding
-from osediff_video.farm.joining import assemble_job
-from osediff_video.farm.planning import plan_job
-from osediff_video.farm.segment_range import make_range
 from osediff_video.job.folder import Job, job_folder
 from osediff_video.job.locks import RangeOfJob
-from osediff_video.options import Order, VideoOptions
-from osediff_video.parsing import parse_segments
-from osediff_video.run import upscale_video
-from osediff_video.stages.blend import Blend
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.parsing import parse_segments
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.order import Order
+from osediff_video.run.video import upscale_video
+from osediff_video.stages.temporal.blend import Blend
+from osediff_video.workflow.cluster.assemble import assemble_job
+from osediff_video.workflow.cluster.planning import plan_job
+from osediff_video.workflow.cluster.segment_range import make_range
 from tests.support.media_files import packets, write_video
 from tests.support.plain_resize import PlainResize
 from tests.support.tiny_lite import upscaler

@@ -15,11 +15,11 @@ from torch.nn import functional as F
 
 from image_core.device.memory import Workload
 from image_core.images import resize_bicubic, to_tensor
-from image_core.models import adcsr, pisa_sr
-from image_core.models.base import load_unet
+from image_core.models.importers import adcsr, pisa_sr
+from image_core.models.importers.base import load_unet
+from image_core.models.importers.osediff import Ingredients, import_official
 from image_core.models.load_generator import load_generator
-from image_core.models.official import Ingredients, import_official
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.step import Conditioning
 from image_core.upscalers.by_name import load_upscaler

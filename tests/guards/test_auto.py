@@ -4,8 +4,8 @@ import cv2
 import numpy as np
 import pytest
 
-from image_core.compact.estimator import image_planes
-from image_core.controls import chosen_controls
+from image_core.networks.compact.estimator import image_planes
+from image_core.options.controls import chosen_controls
 from osediff_video import UpscaleOptions
 from tests.guards.conftest import bundled
 from tests.guards.test_content import building, noisy

@@ -4,7 +4,7 @@ import cv2
 import numpy as np
 import pytest
 
-from image_core.controls import Controls
+from image_core.options.controls import Controls
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, upscale
 from tests.guards.conftest import bundled
 from tests.support.bounds import check_bound

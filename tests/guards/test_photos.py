@@ -5,9 +5,9 @@ import pytest
 from PIL import Image
 
 from benchmarks.photos import CASES, add_grain, measure_psnr, read_picture, resize
-from image_core.compact.photo_estimator import estimate_image_damage
-from image_core.controls import Controls, chosen_controls, name_degrees
 from image_core.images import resize_bicubic
+from image_core.networks.compact.photo_estimator import estimate_image_damage
+from image_core.options.controls import Controls, chosen_controls, name_degrees
 from osediff_video import UpscaleOptions, load_upscaler
 from tests.guards.test_content import building
 

@@ -11,7 +11,7 @@ import torch.utils.serialization
 from safetensors.torch import load_file
 
 from image_core.kernel.choice import find_kernel
-from image_core.local_strength.detectors import FACES, TEXT, compute_log_odds, extract_face_features, normalize
+from image_core.networks.local_strength.detectors import FACES, TEXT, compute_log_odds, extract_face_features, normalize
 from image_core.storage.arrays import read_float_arrays
 from osediff_video import UpscaleOptions, load_upscaler
 from tests.guards.test_content import building
@@ -83,7 +83,7 @@ def with_text():
 @pytest.mark.parametrize("detector", [TEXT, FACES], ids=["text", "faces"])
 def test_a_detector_computes_what_was_trained(detector, has_kernel, monkeypatch):
     if not has_kernel:
-        monkeypatch.setattr("image_core.local_strength.detectors.shared_binding", lambda: None)
+        monkeypatch.setattr("image_core.networks.local_strength.detectors.shared_binding", lambda: None)
     network, features = DetectorNetwork(detector).requires_grad_(False), extract_face_features(normalize(with_text()))
     network.load_state_dict(load_file(detector.weights))
     features = features[..., : detector.planes]

@@ -7,7 +7,7 @@ from PIL import Image
 
 from image_core.engines.unet_tiles import OVERLAP, TILE, predict_noise_in_tiles
 from image_core.errors import CheckpointError
-from image_core.options import AsPublished, UpscaleOptions
+from image_core.options.upscale import AsPublished, UpscaleOptions
 from image_core.upscalers.as_published import (
     prepare,
     round_down,

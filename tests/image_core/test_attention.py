@@ -7,7 +7,7 @@ from torch.nn import functional as F
 
 from image_core.device import attention
 from image_core.device.attention import attend, attend_in_chunks, has_fused_attention
-from image_core.models.base import load_vae
+from image_core.models.importers.base import load_vae
 
 
 def draw_inputs(queries, keys):

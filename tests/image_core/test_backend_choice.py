@@ -4,8 +4,8 @@ import pytest
 
 from image_core.engines import tuned
 from image_core.engines.tuned import Tuned, read_tuned, write_tuned
-from image_core.models.choice import choose_model
 from image_core.storage.sealed import read_sealed, write_sealed
+from image_core.upscalers.choice import choose_model
 from osediff_video import load_upscaler, upscale
 from tests.support.tiny_compact import pan, write_clip
 

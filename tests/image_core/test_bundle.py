@@ -10,9 +10,9 @@ from safetensors.torch import load_file, save_file
 from image_core.bundle import read_bundle, verify_bundle
 from image_core.device.choice import choose_device_name
 from image_core.errors import CheckpointError, ModelNotFoundError
-from image_core.local_strength.detectors import FACES, TEXT
 from image_core.models.catalogue import EMBEDDED, find_model, installed, models_folder
 from image_core.models.load_generator import load_generator
+from image_core.networks.local_strength.detectors import FACES, TEXT
 from image_core.prompts.embedding import Prompts
 from image_core.storage.files import sha256
 from osediff_video.stages.interpolation import network

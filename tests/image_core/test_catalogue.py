@@ -15,10 +15,10 @@ from filelock import FileLock
 from huggingface_hub import close_session
 
 from cli.main import cli
-from image_core.community.catalogue import MAIN, entries, relative_speed
-from image_core.community.install import install
 from image_core.errors import CheckpointError, DownloadError, ModelNotFoundError
 from image_core.models.catalogue import EMBEDDED
+from image_core.models.download.community import install
+from image_core.networks.community.catalogue import MAIN, entries, relative_speed
 from osediff_video import UpscaleOptions, list_models, load_upscaler, model_names, pull_model
 from tests.support.community_models import compact, write_catalogue, write_model
 from tests.support.hub_server import serving
@@ -44,11 +44,11 @@ def site(tmp_path, monkeypatch):
         server.plain, address = True, f"{server.address}/maker/models/resolve/main"
         models = {"tiny": {MAIN: main}, "twin": {MAIN: main, "weak-denoise": other}}
         monkeypatch.setattr(
-            "image_core.community.catalogue.FILE", write_catalogue(tmp_path / "c.toml", address, **models)
+            "image_core.networks.community.catalogue.FILE", write_catalogue(tmp_path / "c.toml", address, **models)
         )
-        monkeypatch.setattr("image_core.models.hub.PAUSES_S", ())
+        monkeypatch.setattr("image_core.models.download.hub.PAUSES_S", ())
         monkeypatch.setattr("huggingface_hub.constants.HF_HUB_OFFLINE", False)
-        monkeypatch.setattr("image_core.community.install.downloads_folder", lambda: tmp_path / "downloads")
+        monkeypatch.setattr("image_core.models.download.community.downloads_folder", lambda: tmp_path / "downloads")
         monkeypatch.setattr("image_core.models.catalogue.models_folder", lambda: tmp_path / "models")
         yield SimpleNamespace(server=server, main=main, models=tmp_path / "models", downloads=tmp_path / "downloads")
 
@@ -156,7 +156,7 @@ def test_a_download_that_breaks_off_resumes(site, ranges, with_length):
 
 
 def test_a_lost_connection_is_resumed_unasked(site, monkeypatch):
-    monkeypatch.setattr("image_core.models.hub.PAUSES_S", (0, 0))
+    monkeypatch.setattr("image_core.models.download.hub.PAUSES_S", (0, 0))
     site.server.cut_after["main.pth"] = 9000
     assert pull_model("tiny").is_dir() and len(site.server.seen) == 2
 
@@ -212,7 +212,7 @@ def test_offline_names_all_missing_files_at_once(site):
 
 @pytest.mark.parametrize(("status", "requests"), [(502, 3), (503, 3), (429, 3), (403, 1)])
 def test_a_busy_server_is_asked_again(site, monkeypatch, status, requests):
-    monkeypatch.setattr("image_core.models.hub.PAUSES_S", (0, 0))
+    monkeypatch.setattr("image_core.models.download.hub.PAUSES_S", (0, 0))
     site.server.busy["main.pth"] = [status, status]
     command("pull", "tiny", code=int(requests == 1))
     assert len(site.server.seen) == requests
@@ -237,7 +237,7 @@ def test_a_download_goes_through_a_socks_proxy(site, proxy):
 @pytest.mark.parametrize("name", ["tiny", "sd21"])
 @pytest.mark.parametrize("value", ["socks://me:secret@", "socks4://", "htp://"])
 def test_a_proxy_that_is_not_understood_is_named(site, proxy, monkeypatch, name, value):
-    monkeypatch.setattr("image_core.models.downloads.check_room", lambda *_: None)
+    monkeypatch.setattr("image_core.models.download.pull.check_room", lambda *_: None)
     proxy("all_proxy", site.server.address.replace("http://", value))
     said = command("pull", name, code=1)
     assert "all_proxy" in said.lower() and "socks5://" in said and "secret" not in said and not site.server.seen
@@ -264,7 +264,7 @@ def test_code_is_not_run_even_with_the_right_hash(site, tmp_path, monkeypatch, c
     torch.save({"params": RunsCode()}, site.main)
     address = entries()["tiny"].page
     catalogue = write_catalogue(tmp_path / "other.toml", address, tiny={MAIN: site.main})
-    monkeypatch.setattr("image_core.community.catalogue.FILE", catalogue)
+    monkeypatch.setattr("image_core.networks.community.catalogue.FILE", catalogue)
     with pytest.raises(CheckpointError, match="file of weights"):
         pull_model("tiny")
     assert "ran" not in capsys.readouterr().out and not list(site.models.glob("*"))

@@ -16,10 +16,10 @@ from image_core.errors import CheckpointError, ModelNotFoundError
 from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.kernel.choice import find_kernel
 from image_core.models.catalogue import advised_scale, find_model
-from image_core.models.choice import choose_model
 from image_core.models.load_generator import load_generator
 from image_core.models.mixing import mix_models
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
+from image_core.upscalers.choice import choose_model
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale
 from tests.support.community_models import compact, swin, write_model
 from tests.support.media_files import write_video

@@ -13,22 +13,22 @@ import torch
 from torch.utils.flop_counter import FlopCounterMode
 
 from image_core.bundle import read_bundle, write_config
-from image_core.compact import step
-from image_core.compact.doubler import FrameInput, Neighbour
-from image_core.compact.export import read_compact
-from image_core.compact.network import CompactNetwork
-from image_core.compact.on_kernel import KernelDoubler
-from image_core.compact.on_torch import TorchDoubler
-from image_core.compact.shape import CompactShape
-from image_core.compact.weights import CompactWeights
+from image_core.engines.compact_kernel import KernelDoubler
+from image_core.engines.vulkan.gpus import find_gpu
 from image_core.errors import CheckpointError
 from image_core.kernel.binding import Binding
 from image_core.kernel.usable import load_binding, load_library
 from image_core.models.catalogue import find_model
 from image_core.models.mixing import mix_models
-from image_core.options import UpscaleOptions
+from image_core.networks.compact import step
+from image_core.networks.compact.doubler import FrameInput, Neighbour
+from image_core.networks.compact.export import read_compact
+from image_core.networks.compact.network import CompactNetwork
+from image_core.networks.compact.on_torch import TorchDoubler
+from image_core.networks.compact.shape import CompactShape
+from image_core.networks.compact.weights import CompactWeights
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
-from image_core.vulkan.gpus import find_gpu
 from tests.support.tiny_compact import TINY, TINY_RESTORATION, pan, random_network, write_model, write_restoration_model
 
 
@@ -114,7 +114,9 @@ def test_engines_give_the_images_of_torch(model, engine, size, monkeypatch):
     if engine == "vulkan" and find_gpu() is None:
         pytest.skip("no Vulkan driver")
     on_gpu = []
-    monkeypatch.setattr("image_core.vulkan.fallback.GpuNetwork.count_call", lambda network: on_gpu.append(network))
+    monkeypatch.setattr(
+        "image_core.engines.vulkan.fallback.GpuNetwork.count_call", lambda network: on_gpu.append(network)
+    )
     said, image = [], pan(1, *size)
     upscaler = load_upscaler(model, engine=engine, report=said.append)
     made = upscaler(image)[0]
@@ -148,7 +150,7 @@ def test_numpy_adjusts_images_as_torch_does(tmp_path, options, dtype):
 def test_strips_of_an_image_leave_no_seam(model, monkeypatch):
     upscaler, image, shares = load_upscaler(model, engine="kernel"), pan(1, 701, 18), []
     whole = upscaler(image)[0]
-    monkeypatch.setattr("image_core.compact.images.STRIP_PX", 1)
+    monkeypatch.setattr("image_core.upscalers.compact_images.STRIP_PX", 1)
     upscaler.progress = shares.append
     assert np.abs(upscaler(image)[0].astype(int) - whole).max() <= 1 and len(shares) > 2 and shares[-1] == 1
 

@@ -9,10 +9,10 @@ from image_core.color import TONE_BLOCK_PX
 from image_core.device.memory import Planner, Workload
 from image_core.errors import CheckpointError
 from image_core.images import resize_bicubic, to_images, to_tensor
-from image_core.local_strength.degradation import measure_degradation_of_image
+from image_core.models.importers.osediff import import_official
 from image_core.models.load_generator import load_generator
-from image_core.models.official import import_official
-from image_core.options import UpscaleOptions
+from image_core.networks.local_strength.degradation import measure_degradation_of_image
+from image_core.options.upscale import UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.step import predict_clean
 from image_core.upscalers.load import load_bundle

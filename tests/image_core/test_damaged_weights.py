@@ -12,9 +12,9 @@ import torch
 from safetensors.torch import load_file, save_file
 
 from image_core.errors import CheckpointError
-from image_core.models.base import check_base, load_unet, load_vae
-from image_core.models.official_layout import read_pickle
-from image_core.models.single_file import read_vae
+from image_core.models.importers.base import check_base, load_unet, load_vae
+from image_core.models.importers.osediff_layout import read_pickle
+from image_core.models.importers.single_file import read_vae
 from image_core.prompts.ram import read_ram
 from image_core.storage.tensors import TensorFile, read_checkpoint, read_torch
 from osediff_video.flow.raft import load_raft

@@ -9,11 +9,12 @@ import pytest
 from safetensors.numpy import load_file, save_file
 
 from image_core.bundle import Bundle, inherit_description, read_bundle, write_config
-from image_core.compact.weights import ESTIMATOR_FILE, read_estimator
+from image_core.bundle.description import BUNDLED_ESTIMATORS
 from image_core.errors import CheckpointError
 from image_core.models.catalogue import EMBEDDED, find_model
-from image_core.models.identity import BUNDLED_ESTIMATORS, weights_digest
+from image_core.models.identity import weights_digest
 from image_core.models.mixing import mix_models
+from image_core.networks.compact.weights import ESTIMATOR_FILE, read_estimator
 from osediff_video import load_upscaler, upscale_frames
 from tests.support.tiny_lite import write_plain
 

@@ -14,10 +14,10 @@ from safetensors.torch import load_file, save_file
 from torchvision.models.optical_flow import raft_small
 
 from image_core.errors import CheckpointError
-from image_core.models.base import build_empty_networks
-from image_core.models.official import import_official
-from image_core.models.official_layout import read_official, write_official
-from image_core.models.pisa_sr import read_families
+from image_core.models.importers.base import build_empty_networks
+from image_core.models.importers.osediff import import_official
+from image_core.models.importers.osediff_layout import read_official, write_official
+from image_core.models.importers.pisa_sr import read_families
 from image_core.prompts.ram import read_ram
 from image_core.prompts.text_encoder import TextEncoder
 from image_core.storage.tensors import read_torch

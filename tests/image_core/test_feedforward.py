@@ -4,11 +4,11 @@ import numpy as np
 import pytest
 import torch
 
-from image_core.community.torch_network import TorchNetwork
 from image_core.device.processor import processor_features
 from image_core.kernel.binding import Binding
 from image_core.kernel.choice import BUILT, NEEDED, Kernel, find_kernel
 from image_core.kernel.feedforward import Feedforward, candidates
+from image_core.networks.community.torch_network import TorchNetwork
 from osediff_video import load_upscaler
 from tests.support.community_models import compact, span, write_model
 

@@ -12,10 +12,17 @@ from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES
 from image_core.generator import Generator, set_precision
 from image_core.kernel import replace_layers
 from image_core.kernel.layers import Convolution
-from image_core.models.choice import choose_model
-from image_core.models.fold import FoldedAttention, PackedLinear, fold, fold_attention, fold_timestep, pack_linear
 from image_core.models.load_generator import load_generator
-from image_core.options import UpscaleOptions
+from image_core.networks.unet_folding import (
+    FoldedAttention,
+    PackedLinear,
+    fold,
+    fold_attention,
+    fold_timestep,
+    pack_linear,
+)
+from image_core.options.upscale import UpscaleOptions
+from image_core.upscalers.choice import choose_model
 from image_core.upscalers.load import load_bundle
 from tests.support.media_files import sample_image
 

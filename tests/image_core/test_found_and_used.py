@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from image_core.controls import (
+from image_core.options.controls import (
     CALIBRATIONS,
     KINDS,
     USING,
@@ -15,7 +15,7 @@ from image_core.controls import (
     describe_repairs,
     name_degrees,
 )
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 
 pytestmark = pytest.mark.integration
 

@@ -11,7 +11,7 @@ import torch
 
 from image_core.device.free_memory import free_bytes
 from image_core.models.catalogue import find_model
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.load import load_bundle
 from tests.support.media_files import sample_image
 

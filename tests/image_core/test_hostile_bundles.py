@@ -10,7 +10,7 @@ import torch
 
 from image_core.bundle import read_bundle
 from image_core.errors import OseDiffError
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.load import load_bundle
 from tests.support.hostile_bundles import HARMLESS, HOSTILE, sign
 from tests.support.tiny_lite import sample_images

@@ -13,9 +13,9 @@ import numpy as np
 import pytest
 
 from image_core.errors import DownloadError
-from image_core.models import hub as hub_module
-from image_core.models.hub import Fetcher
-from image_core.models.sources import Download
+from image_core.models.download import hub as hub_module
+from image_core.models.download.hub import Fetcher
+from image_core.models.download_sources import Download
 
 pytestmark = pytest.mark.integration
 
@@ -108,7 +108,7 @@ def test_a_killed_process_leaves_what_the_next_one_needs(hub, tmp_path):
     hub.cut_after["big.safetensors"] = 2 << 20
     code = (
         "import os; from pathlib import Path; from image_core.models import hub\n"
-        "from image_core.models.sources import Download\n"
+        "from image_core.models.download_sources import Download\n"
         "hub.time.sleep = lambda _: os._exit(9)  # dies when the connection does\n"
         f"d = Download('model', ('owner/first',), {FILES!r}, '')\n"
         f"hub.Fetcher(Path({str(tmp_path / 'downloads')!r})).fetch(d)\n"
@@ -187,7 +187,7 @@ def test_no_room_is_said_before_loading(fetcher, monkeypatch):
 
 
 def test_an_answer_in_time_the_third_time_is_enough(fetcher, hub, messages, monkeypatch):
-    monkeypatch.setattr("image_core.models.hub.PAUSES_S", (0.01, 0.01))
+    monkeypatch.setattr("image_core.models.download.hub.PAUSES_S", (0.01, 0.01))
     hub.busy["big.safetensors"] = [503, 429]
     whole(fetcher.fetch(download("owner/first", "owner/second")))
     assert not any("second" in path for _, path, _ in hub.seen)
@@ -198,7 +198,7 @@ def test_an_answer_in_time_the_third_time_is_enough(fetcher, hub, messages, monk
 
 
 def test_a_busy_mirror_is_asked_last_but_not_given_up(fetcher, hub, monkeypatch):
-    monkeypatch.setattr("image_core.models.hub.PAUSES_S", (0.01,))
+    monkeypatch.setattr("image_core.models.download.hub.PAUSES_S", (0.01,))
     hub.busy["big.safetensors"] = [503, 503]
     (hub.root / "owner" / "second" / "config.json").unlink()
     whole(fetcher.fetch(download("owner/first", "owner/second")))
@@ -207,7 +207,7 @@ def test_a_busy_mirror_is_asked_last_but_not_given_up(fetcher, hub, monkeypatch)
 
 
 def test_a_slow_answer_is_waited_for_again_and_said(fetcher, hub, messages, monkeypatch):
-    monkeypatch.setattr("image_core.models.hub.PAUSES_S", (0.01,))
+    monkeypatch.setattr("image_core.models.download.hub.PAUSES_S", (0.01,))
     monkeypatch.setattr(hub_module, "get_hf_file_metadata", partial(hub_module.get_hf_file_metadata, timeout=0.3))
     hub.slow_s["config.json"] = 1.0
     with pytest.raises(DownloadError) as caught:
@@ -304,6 +304,6 @@ def test_a_disk_that_fills_during_a_download_is_named(fetcher, monkeypatch):
     def fail(_):
         raise OSError(errno.ENOSPC, "No space left on device")
 
-    monkeypatch.setattr("image_core.models.transfer.open_no_link", fail)
+    monkeypatch.setattr("image_core.models.download.transfer.open_no_link", fail)
     with pytest.raises(DownloadError, match="disk space"):
         fetcher.fetch(download("owner/first", "owner/second"))

@@ -25,8 +25,8 @@ from image_core.kernel.choice import BUILT, NEEDED, Kernel, find_kernel
 from image_core.kernel.generator import ArrayAutoencoder
 from image_core.kernel.layers import Convolution, LeanConvolution, Projection
 from image_core.kernel.library import Library
-from image_core.models.choice import choose_model
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
+from image_core.upscalers.choice import choose_model
 from image_core.upscalers.one_step import OneStepUpscaler
 from tests.support.kernels import HERE
 from tests.support.tiny_lite import write_plain

@@ -10,9 +10,9 @@ from safetensors.torch import load_file, save_file
 from transformers import CLIPTextConfig, CLIPTextModel
 
 from image_core.errors import CheckpointError
-from image_core.models.base import check_base, load_unet, load_vae
-from image_core.models.official import Ingredients, make_bundle
-from image_core.models.single_file import (
+from image_core.models.importers.base import check_base, load_unet, load_vae
+from image_core.models.importers.osediff import Ingredients, make_bundle
+from image_core.models.importers.single_file import (
     SD21_SETTINGS,
     TEXT,
     convert_open_clip,

@@ -10,13 +10,13 @@ import torch
 
 from image_core.bundle import LIGHT_UNET, read_bundle, write_config
 from image_core.errors import CheckpointError
-from image_core.migrations.jobs import RELEASED, former_digest
 from image_core.models.catalogue import find_model
 from image_core.models.identity import weights_digest
 from image_core.models.load_generator import load_generator
 from image_core.models.mixing import mix_models
 from image_core.unets.light import LightUNet, mean_and_deviation
 from osediff_video import load_upscaler
+from osediff_video.migrations.weights import RELEASED, former_digest
 from tests.support.tiny_lite import write_plain
 
 

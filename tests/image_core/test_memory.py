@@ -12,7 +12,7 @@ import torch
 from image_core.device.free_memory import free_ram, group_limits
 from image_core.device.memory import Planner, Workload, is_out_of_memory, trim_heap
 from image_core.device.strip_planner import StripPlanner
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from tests.image_core.test_upscale import Greedy
 from tests.support.tiny_lite import sample_images, upscaler
 

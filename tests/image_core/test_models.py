@@ -18,12 +18,12 @@ from image_core.bundle import read_bundle, verify_bundle
 from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
 from image_core.models import published as known
 from image_core.models.catalogue import find_model
-from image_core.models.choice import choose_model
-from image_core.models.downloads import KNOWN, pull
+from image_core.models.download.pull import KNOWN, pull
+from image_core.models.importers.osediff import Ingredients, make_bundle
 from image_core.models.load_generator import load_generator
-from image_core.models.official import Ingredients, make_bundle
 from image_core.prompts.embedding import Prompts
 from image_core.storage.tensors import fill
+from image_core.upscalers.choice import choose_model
 from tests.support.published_files import (
     redirect_downloads,
     serve_adcsr,

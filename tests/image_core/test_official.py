@@ -10,8 +10,8 @@ from diffusers import UNet2DConditionModel
 
 from image_core.errors import CheckpointError, OutputError
 from image_core.lora import LoraWeights, add_lora, from_tensors, merge_lora, to_tensors, unet_targets
+from image_core.models.importers.osediff import import_official
 from image_core.models.load_generator import load_generator
-from image_core.models.official import import_official
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.text_encoder import TextEncoder
 from tests.support.tiny_models import official_checkpoint

@@ -9,12 +9,12 @@ import numpy as np
 import pytest
 import torch
 
-from image_core.community.onnx_network import OnnxNetwork
-from image_core.community.providers import TENSORRT, provider_options
 from image_core.errors import CheckpointError, ModelNotFoundError, OutOfMemoryError
 from image_core.images import resize_bicubic
 from image_core.kernel.choice import find_kernel
-from image_core.models.choice import choose_model
+from image_core.networks.community.onnx_network import OnnxNetwork
+from image_core.networks.community.providers import TENSORRT, provider_options
+from image_core.upscalers.choice import choose_model
 from osediff_video import UpscaleOptions, load_upscaler, upscale
 from tests.support.community_models import compact, write_model, write_onnx
 from tests.support.media_files import write_video
@@ -166,7 +166,7 @@ def test_too_little_memory_leads_to_tiles_or_one_line(tmp_path, most_px):
 
 
 def test_a_fixed_size_that_does_not_fit_is_refused_before_it_is_tried(tmp_path, monkeypatch):
-    monkeypatch.setattr("image_core.community.onnx_network.free_bytes", lambda _: 10**6)
+    monkeypatch.setattr("image_core.networks.community.onnx_network.free_bytes", lambda _: 10**6)
     with pytest.raises(OutOfMemoryError, match="120x90"):
         run(write_onnx(tmp_path / "m.onnx", compact(), size=(90, 120)))
 
@@ -249,7 +249,7 @@ def test_the_telemetry_of_the_runtime_is_off(tmp_path, monkeypatch):
     monkeypatch.delenv("ORT_DISABLE_TELEMETRY", raising=False)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     program = """
-import os, sys, image_core.community.providers as providers
+import os, sys, image_core.networks.community.providers as providers
 def check(event, arguments):
     if event == "import" and arguments[0] == "onnxruntime":
         assert os.environ["ORT_DISABLE_TELEMETRY"] == "1"

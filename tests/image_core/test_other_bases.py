@@ -9,9 +9,9 @@ from safetensors.torch import load_file, save_file
 
 from image_core.errors import CheckpointError
 from image_core.lora import add_lora, unet_targets
-from image_core.models.base import check_base, load_unet, load_vae
+from image_core.models.importers.base import check_base, load_unet, load_vae
+from image_core.models.importers.osediff import import_official
 from image_core.models.load_generator import load_generator
-from image_core.models.official import import_official
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.text_encoder import TextEncoder
 from image_core.step import predict_clean

@@ -12,8 +12,8 @@ from image_core.device.precision import in_float32
 from image_core.errors import NotFiniteError
 from image_core.generator import set_precision
 from image_core.models.catalogue import find_model
-from image_core.models.choice import choose_without_vulkan
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
+from image_core.upscalers.choice import choose_without_vulkan
 from image_core.upscalers.one_step import OneStepUpscaler
 from tests.support.tiny_lite import sample_images
 

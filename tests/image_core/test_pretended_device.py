@@ -15,7 +15,7 @@ from torchvision.models.optical_flow import raft_small
 
 from image_core.device.processor import processor_features
 from image_core.models.catalogue import EMBEDDED
-from image_core.models.official import Ingredients, import_official, make_bundle
+from image_core.models.importers.osediff import Ingredients, import_official, make_bundle
 from tests.support.media_files import sample_image, write_video
 from tests.support.tiny_models import write_base, write_weights
 from tests.support.tiny_ram import ADAPTERS, WEIGHTS, write_ram

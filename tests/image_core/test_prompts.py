@@ -16,18 +16,19 @@ from image_core.bundle import read_bundle
 from image_core.errors import CheckpointError
 from image_core.images import resize_bicubic, to_tensor
 from image_core.models.catalogue import find_model
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.prompts import embedding as embeddings
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.prompter import load_prompter, published_prompt
 from image_core.upscalers.load import load_bundle
-from osediff_video.encoding import Encoding
 from osediff_video.job.folder import Job
 from osediff_video.job.manifest import build_manifest
-from osediff_video.options import Order, VideoOptions
-from osediff_video.plan import plan_video
-from osediff_video.run import upscale_video
-from osediff_video.runner.prompts import prepare_prompts
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.pipeline.prompts import prepare_prompts
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
+from osediff_video.run.video import upscale_video
 from osediff_video.shots.prompts import (
     ScenePrompts,
     ShotPrompt,
@@ -144,7 +145,7 @@ for name in ("transformers", "peft", "timm"):
 import torch
 from image_core.bundle import read_bundle
 from image_core.upscalers.load import load_bundle
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 import numpy
 upscaler = load_bundle(read_bundle(Path(sys.argv[1])), UpscaleOptions(prompt_mode="fixed", scale=1),
                          device=torch.device("cpu"), dtype=torch.float32)

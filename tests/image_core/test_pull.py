@@ -9,7 +9,7 @@ import torch
 from safetensors.torch import load_file
 
 from image_core.bundle import read_bundle, verify_bundle
-from image_core.models.downloads import pull
+from image_core.models.download.pull import pull
 from image_core.models.published import KNOWN
 from osediff_video import list_models, pull_model
 from tests.support import published_files
@@ -197,6 +197,6 @@ def test_bad_input_is_one_line(hub, models):
 
 
 def test_a_disk_that_fills_while_a_single_file_is_converted_is_one_line(models, monkeypatch):
-    monkeypatch.setattr("image_core.models.base_formats.unfold_single_file", fill_disk)
+    monkeypatch.setattr("image_core.models.importers.base_formats.unfold_single_file", fill_disk)
     assert "disk space" in read_error("import", "--weights", "osediff.pkl", "--base", "foreign.pkl")
     assert not list(models.iterdir())

@@ -20,15 +20,15 @@ from image_core.generator import KLAutoencoder
 from image_core.images import to_images, to_tensor
 from image_core.kernel.replace_layers import count_kernel_bytes
 from image_core.kernel.usable import kernel
-from image_core.models.base import load_vae
+from image_core.models.importers.base import load_vae
 from image_core.models.load_generator import read_lora
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.interface import Batch, Request
 from image_core.upscalers.load import load_bundle
-from osediff_video.encoding import Encoding
 from osediff_video.flow.matching import Match
-from osediff_video.options import VideoOptions
-from osediff_video.run import upscale_video
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.run.video import upscale_video
 from tests.image_core.test_attention import use_chunks
 from tests.support import real_vae
 from tests.support.media_files import read

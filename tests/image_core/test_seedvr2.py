@@ -15,12 +15,12 @@ from benchmarks.seedvr2 import FULL_HD, OTHER_VRAM, count_peaks, count_ram, make
 from image_core.device.memory import Workload
 from image_core.device.offload import Room
 from image_core.errors import NotFiniteError, OutOfMemoryError
-from image_core.models.choice import choose_model
-from image_core.models.downloads import pull
-from image_core.models.seedvr2 import read_text
-from image_core.options import UpscaleOptions
-from image_core.seedvr2.autoencoder import Autoencoder, CausalConv
+from image_core.models.download.pull import pull
+from image_core.models.importers.seedvr2 import read_text
+from image_core.networks.seedvr2.autoencoder import Autoencoder, CausalConv
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
+from image_core.upscalers.choice import choose_model
 from image_core.upscalers.clips import Clip
 from image_core.upscalers.seedvr2 import SeedVR2Upscaler
 from image_core.upscalers.seedvr2_planner import SeedVR2Planner, list_tiles
@@ -29,7 +29,7 @@ from osediff_video.job.folder import job_folder
 from osediff_video.job.resume import backend_in
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stages.clips import Clips
-from osediff_video.workflow.model_check.run import check_model
+from osediff_video.workflow.models.trial import check_model
 from tests.support.media_files import read, sample_image, write_video
 from tests.support.published_files import redirect_downloads
 from tests.support.recorded_calls import invoke
@@ -256,7 +256,7 @@ def test_an_overflow_is_remembered_for_one_job(bundle, name):
     ],
 )
 def test_the_transformer_takes_bf16_where_that_is_native(bundle, monkeypatch, card, hip, asked, dtypes, resumed):
-    monkeypatch.setattr("image_core.models.choice.choose_device_name", lambda *_: "cuda:0")
+    monkeypatch.setattr("image_core.upscalers.choice.choose_device_name", lambda *_: "cuda:0")
     monkeypatch.setattr("image_core.device.choice.has_quick_half", lambda _: True)
     monkeypatch.setattr("torch.version.hip", hip)
     monkeypatch.setattr("torch.cuda.get_device_capability", lambda _: card)

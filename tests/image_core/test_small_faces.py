@@ -5,7 +5,7 @@ import numpy as np
 import pytest
 
 from image_core.images import resize_bicubic
-from image_core.local_strength.detectors import find_faces, find_larger_faces
+from image_core.networks.local_strength.detectors import find_faces, find_larger_faces
 from image_core.upscalers.added_detail import weigh_detail
 from osediff_video import UpscaleOptions, load_upscaler
 from osediff_video.images.image_file import read_image

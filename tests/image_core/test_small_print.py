@@ -5,7 +5,7 @@ import numpy as np
 import pytest
 from PIL import Image, ImageDraw, ImageFont
 
-from image_core.local_strength.detectors import find_faces, find_fragile_detail, find_text
+from image_core.networks.local_strength.detectors import find_faces, find_fragile_detail, find_text
 from image_core.upscalers.arrays import pull_back
 from tests.support.tiny_lite import upscaler
 

@@ -11,7 +11,7 @@ from image_core.engines.interface import Previous, Step
 from image_core.engines.kernel import KernelGenerator
 from image_core.generator import Generator, KLAutoencoder
 from image_core.models.load_generator import load_generator
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import Request

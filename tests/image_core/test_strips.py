@@ -18,7 +18,7 @@ from image_core.device.strips import FeatureMap, Strips
 from image_core.device.tiling import run_tiled
 from image_core.engines.stable_diffusion import split_into_strips
 from image_core.generator import KLAutoencoder
-from image_core.options import AsPublished, Draws, UpscaleOptions
+from image_core.options.upscale import AsPublished, Draws, UpscaleOptions
 from image_core.upscalers.as_published import upscale_as_published
 from image_core.upscalers.interface import Request
 from image_core.upscalers.load import load_bundle

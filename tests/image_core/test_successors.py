@@ -13,9 +13,9 @@ from image_core.device import memory
 from image_core.errors import CheckpointError
 from image_core.kernel.layers import Convolution
 from image_core.lora import merge_lora
-from image_core.models.adcsr import AdcSR, AdcSRConfig, TF32Convolution, load_adcsr
+from image_core.models.importers.adcsr import AdcSR, AdcSRConfig, TF32Convolution, load_adcsr
 from image_core.models.load_generator import load_generator, read_lora
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.step import Conditioning
 from image_core.upscalers.adcsr import BYTES_PER_PIXEL, AdcSRPlanner

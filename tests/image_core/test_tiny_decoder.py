@@ -15,7 +15,7 @@ from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.models.catalogue import find_model
 from image_core.models.load_generator import load_generator
 from image_core.models.tiny_decoder import copy_tiny
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.load import load_bundle
 from tests.commands.test_cli import run
 from tests.support.media_files import write_video

@@ -14,15 +14,15 @@ from cli.main import cli
 from image_core.autoencoder import LATENT_PX
 from image_core.generator import Generator
 from image_core.images import resize_bicubic
-from image_core.options import Draws, UpscaleOptions
+from image_core.options.upscale import Draws, UpscaleOptions
 from image_core.upscalers.interface import Prediction, Request
 from image_core.upscalers.load import load_bundle
 from image_core.upscalers.one_step import OneStepUpscaler
 from image_core.upscalers.uncertainty import estimate_noise, measure_spread
 from osediff_video.images.uncertainty_maps import UNITS_PER_LEVEL, overlay, overlay_path, top_level
-from osediff_video.options import VideoOptions
-from osediff_video.run import upscale_video
-from osediff_video.stages.detail.uncertainty import write_uncertainty
+from osediff_video.options.video import VideoOptions
+from osediff_video.run.video import upscale_video
+from osediff_video.stages.upscale.uncertainty import write_uncertainty
 from tests.support.media_files import FAST, sample_image, write_video
 
 STD, GAIN = 0.05, 0.3

@@ -8,7 +8,7 @@ import torch
 
 from image_core.device.memory import Workload
 from image_core.errors import OutOfMemoryError
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.one_step import OneStepUpscaler
 from tests.support.tiny_lite import sample_images, upscaler
 

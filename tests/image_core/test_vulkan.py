@@ -17,13 +17,13 @@ from image_core.autoencoder import LiteAutoencoder, LiteAutoencoderConfig
 from image_core.device.silence import silence
 from image_core.device.workers import WorkerLayout
 from image_core.engines.interface import LoadSpec
+from image_core.engines.vulkan.feedforward import write_feedforward
+from image_core.engines.vulkan.gpus import find_gpu
 from image_core.generator import Generator
 from image_core.kernel.feedforward import Conv, candidates
 from image_core.kernel.usable import shared_binding
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.one_step import OneStepUpscaler
-from image_core.vulkan.feedforward import write_feedforward
-from image_core.vulkan.gpus import find_gpu
 from osediff_video import load_upscaler
 from tests.support.tiny_compact import pan
 
@@ -55,7 +55,7 @@ def driver():
 def on_card(driver):  # noqa: ARG001
     """Return the model on a card, which says nothing."""
     from image_core.engines.ncnn import NcnnEngine
-    from image_core.vulkan.modules import move_modules
+    from image_core.engines.vulkan.modules import move_modules
 
     spec = LoadSpec(None, UpscaleOptions(), "cpu", "float32", "float32", "vulkan", report=pytest.fail)
     engine = NcnnEngine(spec, lambda: 1)
@@ -128,7 +128,7 @@ def test_lite_matches_the_cpu_whole_and_in_strips(tile_px):
 @pytest.mark.usefixtures("driver")
 @pytest.mark.sample(1)
 def test_community_architectures_match_the_kernel(architecture):
-    from image_core.vulkan.runtime import Graph
+    from image_core.engines.vulkan.runtime import Graph
 
     rng = np.random.default_rng(0)
 

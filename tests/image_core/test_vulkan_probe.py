@@ -7,11 +7,11 @@ import sys
 import pytest
 
 from cli.doctor import check_vulkan
-from image_core.models.choice import choose_model
+from image_core.engines.vulkan import gpus, probe
+from image_core.engines.vulkan.drivers import describe_drivers
+from image_core.engines.vulkan.probe import load_probe
 from image_core.storage.sealed import write_sealed
-from image_core.vulkan import gpus, probe
-from image_core.vulkan.drivers import describe_drivers
-from image_core.vulkan.probe import load_probe
+from image_core.upscalers.choice import choose_model
 from osediff_video import load_upscaler
 
 pytestmark = pytest.mark.integration
@@ -83,7 +83,7 @@ def test_networks_are_released_before_the_instance(install, tmp_path):
     install(f"{WORKING}DataReader = object\ndestroy_gpu_instance = lambda: print('instance')")
     script = (
         "from types import SimpleNamespace\n"
-        "from image_core.vulkan.fallback import GpuNetwork, open_gpu\n"
+        "from image_core.engines.vulkan.fallback import GpuNetwork, open_gpu\n"
         "network = GpuNetwork(None, open_gpu(None), print, False, 0)\n"
         "network.graph = SimpleNamespace(release=lambda: print('network'))"
     )

@@ -19,7 +19,7 @@ from image_core.engines.torch import TorchEngine
 from image_core.errors import CheckpointError, NotFiniteError
 from image_core.generator import KLAutoencoder
 from image_core.models.published import OSEDIFF
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.step import predict_clean
 from image_core.upscalers.interface import Batch, Request

@@ -7,16 +7,17 @@ import av
 import numpy as np
 import pytest
 
-from osediff_video.encoding import Encoding
 from osediff_video.images.grey import keep_grey
+from osediff_video.media.demuxing import timeline
 from osediff_video.media.interlace import frames
 from osediff_video.media.probe import probe
-from osediff_video.media.reading import timeline
 from osediff_video.media.writing import assemble, encoder, samples, tags
 from osediff_video.media.yuv import Repacker, black_frame
-from osediff_video.options import Order, VideoOptions
-from osediff_video.plan import plan_video
-from osediff_video.run import upscale_planned, upscale_video
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
+from osediff_video.run.video import upscale_planned, upscale_video
 from osediff_video.stage import Stage
 from osediff_video.types import ColorTags, Planes
 from tests.support.chart import COLORS, GREYS, Kind, look, write_chart

@@ -9,16 +9,16 @@ import pytest
 
 from image_core.errors import OutputError
 from osediff_video import Encoding, VideoOptions, probe
-from osediff_video.farm.joining import assemble_job
-from osediff_video.farm.planning import plan_job
 from osediff_video.job.forecast import SizeForecast
 from osediff_video.media.writing import reencode
 from osediff_video.media.writing.encoder import plan_encoder
 from osediff_video.media.writing.encoder_check import try_encoder
 from osediff_video.media.writing.room import check_room
 from osediff_video.media.writing.segment import Segment
-from osediff_video.options import Order
-from osediff_video.run import upscale_video
+from osediff_video.planning.order import Order
+from osediff_video.run.video import upscale_video
+from osediff_video.workflow.cluster.assemble import assemble_job
+from osediff_video.workflow.cluster.planning import plan_job
 from tests.media.test_delivery import still_scene
 from tests.support.media_files import copy, info
 from tests.support.plain_resize import PlainResize

@@ -8,7 +8,7 @@ import pytest
 from PIL import Image, ImageDraw, ImageFont
 
 from osediff_video.media.deinterlace import without_combs
-from osediff_video.options import VideoOptions
+from osediff_video.options.video import VideoOptions
 from osediff_video.sources.open import open_source
 from osediff_video.types import checksum_of
 from tests.media.test_fields import images_of, psnr

@@ -10,10 +10,10 @@ import numpy as np
 import pytest
 
 from osediff_video import read_frame, still
-from osediff_video.encoding import Encoding
+from osediff_video.files.suffixes import PIPE
 from osediff_video.media.probe import probe
 from osediff_video.media.writing.display_size import reserve_display_size, write_display_size
-from osediff_video.suffixes import PIPE
+from osediff_video.options.encoding import Encoding
 from tests.support.chart import COLORS, GREYS, HEIGHT, WIDTH, Kind, look, write_chart
 from tests.support.media_files import copy
 

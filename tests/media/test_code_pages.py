@@ -11,9 +11,9 @@ from click.testing import CliRunner
 
 from cli.main import cli
 from image_core.errors import OutputError
-from osediff_video.encoding import Encoding
 from osediff_video.media.remux import ASS_HEADER
 from osediff_video.media.writing import subtitle_files
+from osediff_video.options.encoding import Encoding
 from tests.support.media_files import copy, sample_image
 from tests.support.rich_video import FONT, MILLISECOND, cover
 

@@ -12,10 +12,10 @@ from PIL import Image
 
 from image_core.errors import MediaError
 from osediff_video import VideoOptions, output_name, probe, summarize, upscale_frames
-from osediff_video.encoding import Encoding
 from osediff_video.media.dvd_subtitles import encode
 from osediff_video.media.image_subtitles import MOVERS
 from osediff_video.media.reading.bars import find_bars
+from osediff_video.options.encoding import Encoding
 from osediff_video.sources.open import open_source
 from osediff_video.types import Crop, Orientation, Window
 from tests.support.media_files import copy, read, write_video

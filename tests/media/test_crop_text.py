@@ -8,9 +8,9 @@ from PIL import Image, ImageDraw, ImageFont
 
 from image_core.errors import MediaError
 from osediff_video import VideoOptions, probe, summarize
-from osediff_video.encoding import Encoding
 from osediff_video.media.reading.bars import find_bars
-from osediff_video.options import Detected
+from osediff_video.options.encoding import Encoding
+from osediff_video.sources.detected import Detected
 from osediff_video.types import Crop, Window
 from tests.media.test_crop import framed, write
 from tests.media.test_fine_patterns import plan_as_released

@@ -7,21 +7,21 @@ import cv2
 import numpy as np
 import pytest
 
+from image_core.engines.vulkan.gpus import find_gpu
 from image_core.kernel.binding import Binding
-from image_core.vulkan.gpus import find_gpu
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale
 from osediff_video.chain import build_deinterlace
-from osediff_video.fields import features, network
-from osediff_video.fields.alignment import Aligned
+from osediff_video.files.suffixes import PIPE
 from osediff_video.media.deinterlace import stretches, without_combs
 from osediff_video.media.interlace.frames import rows_of, woven
+from osediff_video.media.interlace.learned import features, network
+from osediff_video.media.interlace.learned.alignment import Aligned
 from osediff_video.media.interlace.refinement import view_samples
-from osediff_video.options import Order
-from osediff_video.plan import plan_video
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
 from osediff_video.sources.open import open_source
 from osediff_video.stages.deinterlace import Deinterlace
-from osediff_video.suffixes import PIPE
-from osediff_video.workflow.still import around
+from osediff_video.workflow.preview.still import around
 from tests.media.test_changing_fields import with_ticker
 from tests.support.kernels import HERE
 from tests.support.woven import PAL, as_video, moments, write_woven

@@ -21,15 +21,15 @@ from PIL import Image, ImageCms
 from cli.main import cli
 from image_core.errors import MediaError, OutputError
 from osediff_video import Encoding, VideoOptions, probe, read_preset
-from osediff_video.disc import disc_advice
-from osediff_video.encoding import parse_bitrate
+from osediff_video.files.disc_images import disc_advice
 from osediff_video.job import awake, track
 from osediff_video.media import matroska, remux
 from osediff_video.media.writing.encoder import plan_encoder
 from osediff_video.media.writing.encoder_check import check_size
 from osediff_video.media.writing.hardware import native_options
 from osediff_video.media.writing.segment import SegmentWriter
-from osediff_video.run import upscale_video
+from osediff_video.options.encoding import parse_bitrate
+from osediff_video.run.video import upscale_video
 from osediff_video.sources.open import open_source
 from osediff_video.types import MILLISECOND
 from tests.support.media_files import copy, info, read, read_times, write_video

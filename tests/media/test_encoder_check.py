@@ -11,10 +11,10 @@ import numpy as np
 import pytest
 
 from image_core.errors import OutputError
-from osediff_video.encoding import Encoding
 from osediff_video.media.writing.encoder import plan_encoder
 from osediff_video.media.writing.encoder_check import try_encoder
 from osediff_video.media.writing.encoder_log import refusing_ignored
+from osediff_video.options.encoding import Encoding
 from tests.support.media_files import HEIGHT, WIDTH, copy, info, read, read_times, write_video
 
 FORMATS = {".mp4": "mp4", ".mkv": "matroska", ".mov": "mov", ".webm": "webm"}

@@ -7,8 +7,8 @@ import sys
 
 import pytest
 
-from osediff_video.encoding import Encoding
 from osediff_video.media.writing import encoder
+from osediff_video.options.encoding import Encoding
 from tests.support.media_files import info
 
 SCRIPT = """

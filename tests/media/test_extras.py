@@ -9,7 +9,7 @@ import pytest
 from PIL import Image
 
 from image_core.errors import MediaError, OutputError
-from osediff_video.encoding import Encoding
+from osediff_video.files.suffixes import CONTAINERS
 from osediff_video.media.side_data import (
     CAPTIONS,
     DOLBY_VISION,
@@ -22,9 +22,9 @@ from osediff_video.media.side_data import (
 from osediff_video.media.stream_plan import plan_streams
 from osediff_video.media.writing.captions import sei_unit, t35_message, with_captions
 from osediff_video.media.writing.encoder import Encoder, add_video, plan_encoder
-from osediff_video.options import VideoOptions
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
 from osediff_video.sources.open import open_source
-from osediff_video.suffixes import CONTAINERS
 from osediff_video.types import Frame
 from tests.support.media_files import copy, info, sample_image, write_video
 

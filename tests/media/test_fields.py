@@ -12,12 +12,12 @@ from click.testing import CliRunner
 from PIL import Image, ImageDraw, ImageFont
 
 from cli.main import cli
-from osediff_video.encoding import Encoding
 from osediff_video.job.record import parse_detected
 from osediff_video.media.file_tags import timecode_at
 from osediff_video.media.reading.fields import Fields
 from osediff_video.migrations.detection import recover_detected
-from osediff_video.options import VideoOptions
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
 from osediff_video.sources.comparison import open_comparison
 from osediff_video.sources.interlacing import as_found
 from osediff_video.sources.open import open_source

@@ -6,9 +6,9 @@ import av
 import pytest
 from PIL import Image
 
-from osediff_video.encoding import Encoding
 from osediff_video.media.file_tags import carried_tags
 from osediff_video.media.stream_plan import plan_streams
+from osediff_video.options.encoding import Encoding
 from tests.support.media_files import copy, sample_image, write_video
 
 pytestmark = pytest.mark.integration

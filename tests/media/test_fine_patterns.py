@@ -7,13 +7,15 @@ import cv2
 import numpy as np
 import pytest
 
-from osediff_video.encoding import Encoding
-from osediff_video.farm.joining import assemble_job
-from osediff_video.farm.planning import plan_job
-from osediff_video.farm.segment_range import make_range
 from osediff_video.media.deinterlace import Deinterlacer
-from osediff_video.options import Detected, Order, VideoOptions
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.order import Order
+from osediff_video.sources.detected import Detected
 from osediff_video.sources.open import open_source
+from osediff_video.workflow.cluster.assemble import assemble_job
+from osediff_video.workflow.cluster.planning import plan_job
+from osediff_video.workflow.cluster.segment_range import make_range
 from tests.media.test_fields import images_of
 from tests.support.media_files import copy, write_video
 from tests.support.plain_resize import PlainResize

@@ -8,13 +8,13 @@ import pytest
 from PIL import Image
 
 from image_core.errors import MediaError, OutputError
-from osediff_video.encoding import Encoding
 from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.media.probe import orientation_of, probe
 from osediff_video.media.reading.reader import VideoSource
-from osediff_video.options import VideoOptions
-from osediff_video.output_format import output_size
-from osediff_video.parsing import parse_rate, parse_size, parse_time
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.parsing import parse_rate, parse_size, parse_time
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.output_format import output_size
 from tests.support.media_files import copy, read, read_times, sample_image, write_video
 
 pytestmark = pytest.mark.integration

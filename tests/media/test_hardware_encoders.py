@@ -75,8 +75,8 @@ def stop(progress):
 def test_a_job_keeps_the_default_preset_and_crf_that_it_began_with(tmp_path, monkeypatch):
     source = write_video(tmp_path / "in.mkv", [512 * n for n in range(125)], size=(16, 16))
     with monkeypatch.context() as before:
-        before.setattr("osediff_video.encoding.DEFAULT_PRESET", {})
-        before.setattr("osediff_video.encoding.DEFAULT_CRF", {"libx264": 18})
+        before.setattr("osediff_video.options.encoding.DEFAULT_PRESET", {})
+        before.setattr("osediff_video.options.encoding.DEFAULT_CRF", {"libx264": 18})
         expected = upscale(source, tmp_path / "whole.mkv", scale=2).target
         with pytest.raises(KeyboardInterrupt):
             upscale(source, scale=2, progress=stop)

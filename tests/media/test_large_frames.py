@@ -11,10 +11,10 @@ from torchvision.models.optical_flow import raft_small
 
 from osediff_video.flow.estimate import estimate_image_flow
 from osediff_video.flow.raft import MOST_SIDE_PX, Raft, fitting_size
+from osediff_video.pipeline.pipeline import Pipeline
 from osediff_video.prefetch import QUEUE_BYTES
-from osediff_video.runner.pipeline import Pipeline
-from osediff_video.stages.blend import Blend
 from osediff_video.stages.motion import Motion
+from osediff_video.stages.temporal.blend import Blend
 from osediff_video.types import Frame
 from tests.support.plain_resize import PlainResize
 from tests.support.stages import format_of, through

@@ -7,7 +7,7 @@ from av.video.frame import VideoFrame
 from av.video.reformatter import VideoReformatter
 
 from osediff_video import upscale
-from osediff_video.media.reading.luma import read_gray
+from osediff_video.media.luma import read_gray
 
 
 @pytest.mark.parametrize("matrix", [1, 2, 6, 8, 9, 10, 14])

@@ -8,9 +8,9 @@ import numpy as np
 import pytest
 
 from image_core.errors import MediaError, OutputError
-from osediff_video.encoding import Encoding
+from osediff_video.files.target import check_target
 from osediff_video.media.probe import probe
-from osediff_video.target import check_target
+from osediff_video.options.encoding import Encoding
 from tests.support.media_files import copy, read, write_video
 
 
@@ -127,7 +127,7 @@ def test_a_source_of_all_frames_but_none_decodable(video, tmp_path):
 
 @pytest.mark.integration
 def test_a_decoder_that_hangs_is_given_up(video, tmp_path, monkeypatch):
-    from osediff_video.runner import analysis
+    from osediff_video.pipeline import analysis
 
     released = threading.Event()
 

@@ -7,10 +7,10 @@ import av
 import numpy as np
 import pytest
 
-from osediff_video.encoding import Encoding
 from osediff_video.media.probe import probe
 from osediff_video.media.verify import verify
-from osediff_video.options import VideoOptions
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
 from osediff_video.shots.cuts import mark_listed_cuts
 from osediff_video.sources.open import open_source
 from tests.support.media_files import copy, packets, read, read_times, write_video

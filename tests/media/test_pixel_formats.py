@@ -6,9 +6,9 @@ import numpy as np
 import pytest
 
 from image_core.errors import OutputError
-from osediff_video.encoding import Encoding
 from osediff_video.media.probe import probe
 from osediff_video.media.writing.encoder import plan_encoder
+from osediff_video.options.encoding import Encoding
 from osediff_video.types import ColorTags, Remark
 from tests.support.media_files import copy, info, sample_image, write_video
 

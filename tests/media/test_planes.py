@@ -8,12 +8,12 @@ import av
 import numpy as np
 import pytest
 
-from osediff_video.encoding import Encoding
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.writing.encoder import plan_encoder
 from osediff_video.media.writing.segment import SegmentWriter
 from osediff_video.media.yuv import Repacker
+from osediff_video.options.encoding import Encoding
 from osediff_video.types import ColorTags, Crop, Frame, Orientation, Planes
 from osediff_video.types.planes import CENTER, LEFT, TOP_LEFT
 

@@ -9,13 +9,14 @@ import pytest
 from av import AudioLayout
 
 from image_core.errors import OutputError
-from osediff_video.encoding import Encoding
+from osediff_video.files.suffixes import CONTAINERS
 from osediff_video.media.audio import LAYOUTS, encodable_layout, encodable_rate, places
 from osediff_video.media.audio_offset import audio_offset
 from osediff_video.media.stream_plan import plan_streams
-from osediff_video.options import Order, VideoOptions
-from osediff_video.plan import plan_video
-from osediff_video.suffixes import CONTAINERS
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
 from tests.support.media_files import FAST, copy, packets, sample_image, write_video
 
 pytestmark = pytest.mark.integration

@@ -9,13 +9,14 @@ import numpy as np
 import pytest
 
 from image_core.errors import MediaError
-from osediff_video.encoding import Encoding
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.writing.encoder_priority import keeping_priority
-from osediff_video.options import Order, VideoOptions
-from osediff_video.plan import plan_opened
-from osediff_video.run import upscale_planned, upscale_video
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_opened
+from osediff_video.run.video import upscale_planned, upscale_video
 from osediff_video.sources.comparison import open_comparison
 from tests.support.media_files import FAST, copy, packets, read, read_times, sample_image, write_video
 from tests.support.plain_resize import PlainResize
@@ -203,7 +204,7 @@ def test_every_name_is_a_file(tmp_path, monkeypatch, name):
 
 
 def test_slow_work_after_the_decoder_is_not_taken_for_a_dead_decoder(tmp_path, monkeypatch):
-    from osediff_video.runner import analysis
+    from osediff_video.pipeline import analysis
 
     pauses = [1.3, 1.3]  # longer than a second, after which whoever waits looks at the decoder
 

@@ -11,7 +11,6 @@ import pytest
 from PIL import Image
 
 from image_core.errors import MediaError, OutputError
-from osediff_video.encoding import Encoding
 from osediff_video.media.cut import WHOLE
 from osediff_video.media.gif_tags import gif_tags
 from osediff_video.media.probe import probe
@@ -25,6 +24,7 @@ from osediff_video.media.writing.assemble import Assembly, video_packets
 from osediff_video.media.writing.encoder import plan_encoder
 from osediff_video.media.writing.segment import SegmentWriter
 from osediff_video.media.writing.stdout import write_pipe
+from osediff_video.options.encoding import Encoding
 from osediff_video.types import Bookmark, ColorTags, Frame, checksum_of
 from tests.support.media_files import copy, info, packets, read_times, sample_image, write_video
 from tests.support.rich_video import write_rich

@@ -15,10 +15,10 @@ from PIL import Image
 from cli.main import cli
 from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.lora import add_lora, unet_targets, vae_targets
+from image_core.models.importers.osediff import import_official
+from image_core.models.importers.single_file import SD21_SETTINGS
 from image_core.models.load_generator import load_generator
-from image_core.models.official import import_official
-from image_core.models.single_file import SD21_SETTINGS
-from image_core.options import AsPublished, UpscaleOptions
+from image_core.options.upscale import AsPublished, UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.text_encoder import TextEncoder
 from image_core.step import predict_clean

@@ -10,9 +10,9 @@ import pytest
 import torch
 
 from image_core.images import to_tensor
-from image_core.models.downloads import pull
+from image_core.models.download.pull import pull
+from image_core.models.importers.osediff import import_official
 from image_core.models.load_generator import load_generator
-from image_core.models.official import import_official
 from image_core.prompts.embedding import Prompts
 from image_core.step import Conditioning
 from image_core.upscalers.by_name import load_upscaler

@@ -12,12 +12,12 @@ import torch
 
 from image_core.device.memory import Workload
 from image_core.device.offload import Room, WeightStore
-from image_core.models.downloads import pull
+from image_core.models.download.pull import pull
+from image_core.models.importers.seedvr2 import SeedVR2, list_parts
 from image_core.models.published import KNOWN
-from image_core.models.seedvr2 import SeedVR2, list_parts
-from image_core.seedvr2.autoencoder import LATENT_SCALE, Autoencoder
-from image_core.seedvr2.transformer import Transformer, TransformerConfig
-from image_core.seedvr2.windows import list_cuts
+from image_core.networks.seedvr2.autoencoder import LATENT_SCALE, Autoencoder
+from image_core.networks.seedvr2.transformer import Transformer, TransformerConfig
+from image_core.networks.seedvr2.windows import list_cuts
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.clips import Clip
 from image_core.upscalers.interface import Request

@@ -8,8 +8,8 @@ import pytest
 import torch
 
 from image_core.images import to_tensor
-from image_core.models.official import Ingredients, make_bundle
-from image_core.options import UpscaleOptions
+from image_core.models.importers.osediff import Ingredients, make_bundle
+from image_core.options.upscale import UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.prompter import load_prompter
 from image_core.prompts.ram import geometry, read_ram, renamed_tensors

@@ -13,7 +13,7 @@ from diffusers import UNet2DConditionModel
 from torch.nn import functional as F
 
 from image_core.images import to_tensor
-from image_core.models.adapters import fold
+from image_core.models.importers.adapters import fold
 from train.losses import vsd
 from train.losses.vsd import loss_of_gradient
 from train.schedule import alpha_bars

@@ -13,11 +13,12 @@ import pytest
 from cli.web_ui import model_downloads
 from cli.web_ui.model_rows import list_choices, list_rows
 from cli.web_ui.models import Models
-from image_core.models import catalogue, faces, requirements
+from image_core.models import catalogue
+from image_core.models.download import faces, requirements
 from image_core.models.published import KNOWN
 from osediff_video import DownloadError, ModelNotFoundError, list_models, pull_model, verify_model
-from osediff_video.model_labels import label_model
-from osediff_video.workflow.model_check.verdict import locate_verdict
+from osediff_video.options.model_labels import label_model
+from osediff_video.workflow.models.verdict import locate_verdict
 from tests.support.hub_server import hash_file
 from tests.support.recorded_calls import invoke
 
@@ -28,7 +29,7 @@ LARGE = ("sd21", "pisa-sr", "adcsr", "seedvr2")
 @pytest.fixture(autouse=True)
 def empty_home(tmp_path, monkeypatch):
     monkeypatch.setattr("image_core.models.catalogue.models_folder", lambda: tmp_path / "models")
-    monkeypatch.setattr("image_core.models.downloads.downloads_folder", lambda: tmp_path / "downloads")
+    monkeypatch.setattr("image_core.models.download.pull.downloads_folder", lambda: tmp_path / "downloads")
     monkeypatch.setattr("platformdirs.user_state_path", lambda *_, **__: tmp_path / "state")
 
 
@@ -69,7 +70,8 @@ def test_the_gpu_is_measured_only_on_request(monkeypatch):
 @pytest.mark.integration
 def test_listing_does_not_import_torch():
     program = (
-        "import sys, image_core.models.requirements as requirements; requirements.may_have_gpu = lambda: True; "
+        "import sys, image_core.models.download.requirements as requirements; "
+        "requirements.may_have_gpu = lambda: True; "
         "from cli.web_ui.models import Models; Models().listed(); assert 'torch' not in sys.modules"
     )
     subprocess.run([sys.executable, "-c", program], check=True)

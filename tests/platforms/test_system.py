@@ -9,7 +9,7 @@ import pytest
 from cli.jobs.wildcards import matching, windows_arguments
 from image_core.device.installation import damage, import_problem
 from osediff_video.job import awake
-from osediff_video.workflow.on_done import command_words, windows_words
+from osediff_video.workflow.batch.on_done import command_words, windows_words
 
 NAMES = ["clip 1.mp4", "clip 2.mp4", "clip [1].mp4", "a [1080p].mkv", "b0.mkv", "._b0.mkv", "s [1]/e1.ts", "s 1/e2.ts"]
 

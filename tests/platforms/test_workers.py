@@ -3,7 +3,7 @@
 import pytest
 
 from osediff_video import Encoding, VideoOptions, upscale
-from osediff_video.processes import pool
+from osediff_video.run.processes import pool
 from tests.support.media_files import packets, write_video
 from tests.support.motion import pan
 

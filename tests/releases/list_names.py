@@ -19,9 +19,9 @@ import click
 sys.path.insert(0, "")
 import osediff_video
 from cli.main import cli
-from image_core.community.catalogue import entries
 from image_core.models.catalogue import AUTOMATIC, EMBEDDED, TIERS
 from image_core.models.published import KNOWN
+from image_core.networks.community.catalogue import entries
 from train.settings.recipe import Recipe
 
 IMPORT = re.compile(r"^from ((?:image_core|osediff_video|train|cli)[\w.]*) import (.+)$", re.MULTILINE)

@@ -66,7 +66,7 @@ def run(command: str, name: str, *options: str) -> Result:
 
 def write_jobs() -> None:
     from image_core.storage.sealed import read_sealed, write_sealed
-    from osediff_video.run import Progress
+    from osediff_video.types.progress import Progress
 
     def interrupting(frames: int, *more: float) -> Progress:
         if frames == FINISHED + 3:
@@ -74,7 +74,7 @@ def write_jobs() -> None:
         return Progress(frames, *more)
 
     for name, options in JOBS.items():
-        with patch("osediff_video.run.Progress", interrupting):
+        with patch("osediff_video.run.video.Progress", interrupting):
             assert run("upscale", name, *options).exit_code != 0
     for name, job in SPLIT_JOBS.items():
         assert run("plan", name, *JOBS[job]).exit_code == 0

@@ -6,7 +6,7 @@ from pathlib import Path
 import torch
 from safetensors.torch import save_file
 
-from image_core.models.base import open_unet, schedule
+from image_core.models.importers.base import open_unet, schedule
 from tests.support.published_files import draw_tensor
 from tests.support.tiny_models import add_decoder_adapters, official_checkpoint
 

@@ -21,10 +21,10 @@ CHILD = """
 import sys
 from pathlib import Path
 from image_core.errors import OseDiffError
-from osediff_video.encoding import Encoding
-from osediff_video.options import VideoOptions
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.specs import VideoOptions
 from tests.support.plain_resize import PlainResize
-from osediff_video.run import upscale_video
+from osediff_video.run.video import upscale_video
 for line in sys.stdin:
     source, target = map(Path, line.rstrip("\\n").split("\\t"))
     try:

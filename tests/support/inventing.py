@@ -7,7 +7,7 @@ import numpy as np
 
 from image_core.device.memory import Planner
 from image_core.images import with_depth
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.interface import Prediction, Upscaler
 
 HEIGHT, WIDTH = 192, 256

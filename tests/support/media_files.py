@@ -6,12 +6,12 @@ from pathlib import Path
 import av
 import numpy as np
 
-from osediff_video.encoding import Encoding
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.writing.encoder import last_packets
-from osediff_video.options import VideoOptions
-from osediff_video.run import Result, upscale_video
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.run.video import Result, upscale_video
 from osediff_video.types import ColorTags, Frame, VideoInfo
 from tests.support.plain_resize import PlainResize
 

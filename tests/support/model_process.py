@@ -10,9 +10,9 @@ import sys
 from pathlib import Path
 
 from cli.web_ui import model_process
-from image_core.community import catalogue
-from image_core.models import hub
+from image_core.models.download import hub
 from image_core.models.published import KNOWN
+from image_core.networks.community import catalogue
 
 
 def replace_published():

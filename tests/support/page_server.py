@@ -14,7 +14,7 @@ from pathlib import Path
 
 
 def with_more_fields(loader, name, get_code=SourceFileLoader.get_code):
-    if name != "osediff_video.video_options" or "TEST_VIDEO_FIELDS" not in os.environ:
+    if name != "osediff_video.options.video" or "TEST_VIDEO_FIELDS" not in os.environ:
         return get_code(loader, name)
     source = loader.get_source(name).replace("    # fmt: on\n", f"    {os.environ['TEST_VIDEO_FIELDS']}\n", 1)
     return compile(source, loader.path, "exec")
@@ -32,7 +32,7 @@ import cli.web_ui.model_downloads  # noqa: E402
 import cli.web_ui.serve  # noqa: E402
 import cli.web_ui.uploads  # noqa: E402
 from cli.web_ui.work import carry_out  # noqa: E402
-from image_core.community import catalogue  # noqa: E402
+from image_core.networks.community import catalogue  # noqa: E402
 from tests.support.model_process import replace_published  # noqa: E402
 
 folder, outside, slower_s = Path(sys.argv[1]), Path(sys.argv[2]), float(sys.argv[3])

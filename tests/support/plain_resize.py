@@ -3,7 +3,7 @@
 import cv2
 
 from image_core.device.memory import Planner
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.interface import Prediction, Upscaler
 
 

@@ -28,12 +28,12 @@ from PIL import Image  # noqa: E402
 
 from cli.main import cli  # noqa: E402
 from image_core import OSEDiffPipeline  # noqa: E402
-from image_core.compact.step import warp as warp_frames  # noqa: E402
 from image_core.device.offload import Room  # noqa: E402
 from image_core.generator import Generator  # noqa: E402
 from image_core.models.catalogue import EMBEDDED  # noqa: E402
+from image_core.networks.compact.step import warp as warp_frames  # noqa: E402
 from image_core.upscalers.seedvr2_planner import SeedVR2Planner  # noqa: E402
-from osediff_video import missing_segments  # noqa: E402
+from osediff_video.run import segments as missing_segments  # noqa: E402
 from tests.support.community_models import compact, write_model  # noqa: E402
 from tests.support.media_files import read  # noqa: E402
 from tests.support.pairs import draw_picture, to_bytes, write_pairs  # noqa: E402

@@ -14,11 +14,11 @@ import torch
 from safetensors.torch import load_file, save_file
 
 from image_core.lora import RANK, unet_targets
-from image_core.models import downloads
-from image_core.models.adcsr import AdcSR, AdcSRConfig
-from image_core.models.base import build_empty_networks
+from image_core.models.download import pull as downloads
+from image_core.models.download_sources import Download, Link
+from image_core.models.importers.adcsr import AdcSR, AdcSRConfig
+from image_core.models.importers.base import build_empty_networks
 from image_core.models.published import KNOWN, SD21_BASE, TAGGER
-from image_core.models.sources import Download, Link
 from tests.support.hub_server import hash_file
 from tests.support.tiny_models import draw_adapters
 

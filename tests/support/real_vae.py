@@ -13,7 +13,7 @@ from torch.nn import functional as F
 from torch.overrides import TorchFunctionMode
 
 from image_core.bundle import Bundle, BundleConfig
-from image_core.models.base import load_unet, load_vae
+from image_core.models.importers.base import load_unet, load_vae
 from image_core.models.write_bundle import write_bundle
 from image_core.prompts.text_encoder import TextEncoder
 from osediff_video.flow.warp import warp

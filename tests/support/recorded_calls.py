@@ -6,7 +6,7 @@ import click
 from click.testing import CliRunner
 
 from cli.main import cli
-from osediff_video.options import Order
+from osediff_video.planning.order import Order
 
 
 def commands(group, words=()):

@@ -7,10 +7,10 @@ import numpy as np
 import torch
 from safetensors.torch import save_file
 
+from image_core.models.importers.seedvr2 import make_bundle
 from image_core.models.published import KNOWN
-from image_core.models.seedvr2 import make_bundle
-from image_core.seedvr2.autoencoder import Autoencoder
-from image_core.seedvr2.transformer import Transformer, TransformerConfig
+from image_core.networks.seedvr2.autoencoder import Autoencoder
+from image_core.networks.seedvr2.transformer import Transformer, TransformerConfig
 from tests.support.published_files import draw_tensor, serve_file
 
 FILES = KNOWN["seedvr2"].files

@@ -6,14 +6,14 @@ from types import SimpleNamespace
 
 from image_core.color import ColorStats
 from image_core.images import with_depth
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.interface import BlendProfile
-from osediff_video.options import VideoOptions
+from osediff_video.options.video import VideoOptions
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Format
-from osediff_video.stages.blend import Blend
-from osediff_video.stages.detail.anchors import Anchors
 from osediff_video.stages.motion import Motion
+from osediff_video.stages.temporal.blend import Blend
+from osediff_video.stages.upscale.anchors import Anchors
 from osediff_video.warmup import NEVER, Driver, Link, Span
 from tests.support.plain_resize import PlainResize
 

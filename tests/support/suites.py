@@ -14,7 +14,7 @@ QUICK = "not gpu and not weights and not integration and not slow and not browse
 OTHER_SUITES = ("gpu", "weights", "integration", "slow", "browser", "smoke")
 
 COSTLY = {
-    "runs a video through the chain": ("osediff_video.runner.pipeline", "Pipeline.frames"),
+    "runs a video through the chain": ("osediff_video.pipeline.pipeline", "Pipeline.frames"),
     "trains a model": ("train.loop", "build_stage"),
 }
 """What a quick test must not do, and the function that every such test calls."""

@@ -8,11 +8,11 @@ import numpy as np
 import torch
 
 from image_core.bundle import Bundle, write_config
-from image_core.compact.export import write_compact
-from image_core.compact.network import CompactNetwork
-from image_core.compact.shape import CompactShape
-from image_core.controls import Controls
 from image_core.models.catalogue import find_model
+from image_core.networks.compact.export import write_compact
+from image_core.networks.compact.network import CompactNetwork
+from image_core.networks.compact.shape import CompactShape
+from image_core.options.controls import Controls
 
 TINY = CompactShape(width=16, layers=2, coarse_width=16, coarse_layers=1)
 TINY_RESTORATION = CompactShape(width=32, layers=2, coarse_width=32, coarse_layers=2, restoration=True)

@@ -10,7 +10,7 @@ import torch
 from image_core.bundle import LIGHT_UNET, read_bundle, write_config
 from image_core.models.catalogue import find_model
 from image_core.models.write_bundle import write_network
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.unets.light import SEEN, LightUNet
 from image_core.upscalers.one_step import OneStepUpscaler
 from train.networks.lite import build_generator

@@ -8,7 +8,7 @@ from diffusers import AutoencoderKL, UNet2DConditionModel
 from transformers import CLIPTextConfig, CLIPTextModel
 
 from image_core.lora import RANK, adaptable, unet_targets, vae_targets
-from image_core.models.base import build_empty_networks
+from image_core.models.importers.base import build_empty_networks
 
 SCHEDULER = {
     "_class_name": "PNDMScheduler",

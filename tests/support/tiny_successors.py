@@ -9,7 +9,7 @@ from safetensors.torch import save_file
 
 from image_core.bundle import WITHOUT_DIFFUSION, BundleConfig, new_bundle, read_bundle, write_config
 from image_core.kinds import DISTILLED, DUAL_LORA
-from image_core.models.adcsr import AdcSR, AdcSRConfig
+from image_core.models.importers.adcsr import AdcSR, AdcSRConfig
 from image_core.models.load_generator import read_lora
 from image_core.models.write_bundle import write_lora
 

@@ -4,7 +4,7 @@ from collections import Counter
 
 import numpy as np
 
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.clips import ClipPlanner, ClipUpscaler
 
 TONE = 0.1

@@ -25,7 +25,7 @@ from cli.web_ui.models import Models
 from cli.web_ui.serve import working
 from cli.web_ui.work import carry_out
 from image_core.device.installation import is_small
-from image_core.vulkan.gpus import find_gpu
+from image_core.engines.vulkan.gpus import find_gpu
 from osediff_video import OseDiffError, preset_names, read_frame, upscale_image
 
 CROP = "--crop 64x48+96+64"
@@ -77,8 +77,8 @@ def compact_models():
     draw, file = np.random.default_rng(0), Path("compact.safetensors")
     save_file({f"body.{key}": np.float32(draw.normal(0, 0.02, shape)) for key, shape in shapes.items()}, file)
     with (
-        patch("image_core.models.hub.Fetcher.reuse_file", return_value=True),
-        patch("image_core.community.install.unpack_weights", return_value=file),
+        patch("image_core.models.download.hub.Fetcher.reuse_file", return_value=True),
+        patch("image_core.models.download.community.unpack_weights", return_value=file),
     ):
         run("models pull best")
     for number, model in enumerate(("best", "realesr-general --denoise 0.2", f"{file} --detail-every auto")):

@@ -8,20 +8,20 @@ import pytest
 import torch
 from PIL import Image
 
+from image_core.engines.vulkan.gpus import find_gpu
+from image_core.engines.vulkan.modules import ExternalUNet
 from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.models.load_generator import load_generator
 from image_core.models.onnx_file import read_plain
-from image_core.options import Draws
+from image_core.options.upscale import Draws
 from image_core.upscalers.interface import BlendProfile, Request
 from image_core.upscalers.uncertainty import measure_spread
-from image_core.vulkan.gpus import find_gpu
-from image_core.vulkan.modules import ExternalUNet
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale_frames
+from osediff_video.chain import build_pipeline
 from osediff_video.flow.warp import resize_flow
-from osediff_video.options import Order
-from osediff_video.plan import plan_video
-from osediff_video.run import build_pipeline
-from osediff_video.stages.detail.stage import Detail
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
+from osediff_video.stages.upscale.stage import Detail
 from tests.image_core.test_small_print import letters
 from tests.support.tiny_compact import pan, write_clip
 from tests.support.train_recipes import ROOT, tiny_plain_cascade

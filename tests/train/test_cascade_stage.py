@@ -8,9 +8,9 @@ import numpy as np
 import pytest
 import torch
 
-from image_core.compact.rgb import TO_YUV
 from image_core.errors import RecipeError
 from image_core.images import resize_bicubic
+from image_core.networks.compact.rgb import TO_YUV
 from tests.support.tiny_compact import pan
 from tests.support.train_recipes import ROOT, tiny_plain_cascade
 from train.batch import Batch

@@ -7,8 +7,8 @@ import pytest
 import torch
 from PIL import Image, ImageFont
 
-from image_core.compact.step import bicubic, warp
 from image_core.errors import RecipeError
+from image_core.networks.compact.step import bicubic, warp
 from image_core.upscalers.by_name import load_upscaler
 from tests.support.tiny_compact import pan, random_network, write_clip
 from tests.support.train_recipes import ROOT

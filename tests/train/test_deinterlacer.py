@@ -5,8 +5,8 @@ import pytest
 import torch
 from PIL import Image
 
-from image_core.compact.network import CompactNetwork
-from osediff_video.fields.network import SHAPES, FieldNetworks, predict_lines
+from image_core.networks.compact.network import CompactNetwork
+from osediff_video.media.interlace.learned.network import SHAPES, FieldNetworks, predict_lines
 from tests.support.woven import moments, write_woven
 from train.data.shots.scenes import filmed, to_yuv
 from train.small_networks import deinterlacer

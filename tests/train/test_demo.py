@@ -12,7 +12,7 @@ from PIL import Image
 from cli.main import cli
 from image_core.bundle import read_bundle
 from image_core.errors import RecipeError
-from image_core.models.base import load_unet, load_vae
+from image_core.models.importers.base import load_unet, load_vae
 from image_core.models.load_generator import load_generator
 from image_core.prompts.embedding import Prompts
 from tests.support.training_runs import learnt, same

@@ -5,8 +5,8 @@ import torch
 
 from image_core.errors import RecipeError
 from image_core.models.catalogue import find_model
+from image_core.models.importers.osediff import import_official
 from image_core.models.load_generator import load_generator
-from image_core.models.official import import_official
 from image_core.prompts.embedding import Prompts
 from tests.support.train_recipes import tiny, tiny_sd21
 from tests.support.training_runs import learnt, quiet, same

@@ -11,7 +11,7 @@ from torch import nn
 from torchvision.models import alexnet, vgg16
 
 from image_core.errors import CheckpointError
-from image_core.perceptual import load_lpips, unit_length
+from image_core.networks.perceptual import load_lpips, unit_length
 from image_core.storage.tensors import read_torch
 from osediff_video.flow.warp import warp as flow_warp
 from train.losses.discriminator import PatchDiscriminator, feature_matching, hinge_discriminator, hinge_generator

@@ -9,8 +9,8 @@ import torch
 
 from image_core.bundle import read_bundle, verify_bundle
 from image_core.errors import CheckpointError, OutputError, RecipeError
+from image_core.models.importers.osediff import import_official
 from image_core.models.load_generator import load_generator
-from image_core.models.official import import_official
 from image_core.prompts.embedding import Prompts
 from tests.support.tiny_models import official_checkpoint
 from tests.support.train_recipes import tiny, tiny_sd21, write_images

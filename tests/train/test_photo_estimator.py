@@ -5,8 +5,8 @@ import pytest
 from PIL import Image
 
 from benchmarks.photos import compress
-from image_core.compact.estimator import WEIGHTS
-from image_core.compact.weights import read_arrays, with_biases
+from image_core.networks.compact.estimator import WEIGHTS
+from image_core.networks.compact.weights import read_arrays, with_biases
 from train.data.drawings import drawing
 from train.data.shots.damage import Signal
 from train.data.shots.scenes import to_yuv

@@ -32,7 +32,7 @@ def photos(tmp_path):
 @pytest.fixture
 def recipe(tiny_base, photos, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("image_core.models.downloads.downloads_folder", lambda: tmp_path / "downloads")
+    monkeypatch.setattr("image_core.models.download.pull.downloads_folder", lambda: tmp_path / "downloads")
     return lambda *more: tiny_sd21(tiny_base, photos, tmp_path, *SHORT, *more)
 
 

@@ -7,15 +7,15 @@ import pytest
 import torch
 from safetensors.torch import load_file
 
-from image_core.compact.doubler import FrameInput
-from image_core.compact.estimator import DamageEstimator
-from image_core.compact.network import CompactNetwork
-from image_core.compact.on_torch import TorchDoubler, build_network
-from image_core.compact.patches import best_match, patch_features
-from image_core.compact.step import double
-from image_core.compact.weights import RESTORATION, read_weights
-from image_core.controls import Controls
 from image_core.models.catalogue import find_model
+from image_core.networks.compact.doubler import FrameInput
+from image_core.networks.compact.estimator import DamageEstimator
+from image_core.networks.compact.network import CompactNetwork
+from image_core.networks.compact.on_torch import TorchDoubler, build_network
+from image_core.networks.compact.patches import best_match, patch_features
+from image_core.networks.compact.step import double
+from image_core.networks.compact.weights import RESTORATION, read_weights
+from image_core.options.controls import Controls
 from tests.support.tiny_compact import TINY_RESTORATION, pan, random_network, write_restoration_model
 from tests.train.test_compact import RECIPE, small  # noqa: F401
 from train.data.shots import damage

@@ -8,15 +8,15 @@ import pytest
 import torch
 
 from image_core.bundle import EMBEDDED, read_bundle
-from image_core.controls import given_controls
 from image_core.errors import CheckpointError, RecipeError
 from image_core.images import resize_bicubic, to_eight_bit
 from image_core.kinds import CONTROLS
+from image_core.options.controls import given_controls
 from osediff_video import Encoding, Stage, UpscaleOptions, VideoOptions, estimate_damage, load_upscaler, probe, upscale
-from osediff_video.options import Order
-from osediff_video.plan import plan_video
-from osediff_video.run import build_pipeline
-from osediff_video.stages import blend
+from osediff_video.chain import build_pipeline
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
+from osediff_video.stages.temporal import blend
 from tests.support.tiny_compact import pan, write_clip, write_model
 from tests.support.train_recipes import ROOT, tiny_cascade
 from train.data.shots.restored import RestoredPool

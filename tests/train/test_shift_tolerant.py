@@ -6,7 +6,7 @@ import pytest
 import torch
 
 from image_core.errors import CheckpointError, RecipeError
-from image_core.perceptual import Perceptual
+from image_core.networks.perceptual import Perceptual
 from tests.support.train_recipes import tiny, write_images
 from train.batch import Batch
 from train.item_random import ItemRandom

@@ -6,7 +6,7 @@ from torch.nn import functional as F
 
 from image_core.errors import CheckpointError
 from image_core.images import to_tensor
-from image_core.models import vgg16
+from image_core.models.download import vgg16
 from image_core.storage.files import sha256
 from tests.support.photographs import draw_photograph
 from tests.video import test_chain as runs

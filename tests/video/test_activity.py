@@ -5,8 +5,8 @@ from fractions import Fraction
 
 import pytest
 
-from image_core.activity import announce, doing, listening
 from image_core.errors import MediaError
+from image_core.reporting.activity import announce, doing, listening
 from osediff_video import Encoding, preview, upscale
 from osediff_video.media.probe import probe
 from osediff_video.prefetch import prefetch

@@ -7,9 +7,9 @@ import numpy as np
 import pytest
 
 from benchmarks.support.drawn_pages import text_page
-from image_core.controls import Controls
 from image_core.errors import CheckpointError
 from image_core.images import resize_bicubic
+from image_core.options.controls import Controls
 from image_core.upscalers.added_detail import weigh_detail
 from osediff_video import (
     Encoding,

@@ -8,16 +8,16 @@ import pytest
 from cli.gpu_advice import describe_hardware
 from image_core.engines import tuned
 from image_core.engines.tuned import Tuned, write_tuned
+from image_core.engines.vulkan import gpus
+from image_core.engines.vulkan.gpus import find_gpu
+from image_core.engines.vulkan.list_devices import list_devices
+from image_core.engines.vulkan.probe import Probe
 from image_core.errors import ModelNotFoundError
-from image_core.models.choice import choose_model
 from image_core.upscalers import integrated_gpu
-from image_core.vulkan import gpus
-from image_core.vulkan.gpus import find_gpu
-from image_core.vulkan.list_devices import list_devices
-from image_core.vulkan.probe import Probe
+from image_core.upscalers.choice import choose_model
 from osediff_video import Encoding, load_upscaler, probe, upscale
 from osediff_video.job.resume import backend_changes, backend_in
-from osediff_video.processes.layout import can_share
+from osediff_video.run.processes.layout import can_share
 from osediff_video.shots.scenes import Scenes
 from tests.support.community_models import compact, write_model
 from tests.support.motion import pan
@@ -25,7 +25,7 @@ from tests.support.tiny_lite import sample_images
 from tests.video.test_interpolation import clip
 
 ncnn = pytest.importorskip("ncnn", reason="the extra vulkan is not installed")
-fallback = pytest.importorskip("image_core.vulkan.fallback")
+fallback = pytest.importorskip("image_core.engines.vulkan.fallback")
 
 DISCRETE, INTEGRATED, VIRTUAL, SOFTWARE = range(4)
 IMAGE = np.random.default_rng(0).random((3, 8, 8), np.float32)

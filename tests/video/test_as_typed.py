@@ -7,7 +7,7 @@ import pytest
 
 from cli.jobs.typed import as_meant, number_words
 from image_core.errors import MediaError
-from osediff_video.parsing import parse_rate, parse_size, parse_time
+from osediff_video.options.parsing import parse_rate, parse_size, parse_time
 from osediff_video.shots.cuts import read_cut_list
 from osediff_video.shots.shot_list import read_shot_list
 from train.data.files import caption

@@ -14,7 +14,7 @@ from osediff_video import Encoding, VideoOptions, output_name, preview, read_pre
 from osediff_video import probe as plan_of
 from osediff_video.job.finished import record_file
 from osediff_video.media.probe import QUARTER_TURNS, probe
-from osediff_video.run import upscale_video
+from osediff_video.run.video import upscale_video
 from tests.commands.test_cli import run
 from tests.support.plain_resize import PlainResize
 

@@ -12,8 +12,8 @@ from benchmarks.output_hashes import CLEAN, write_models, write_source
 from cli.main import cli
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler
 from osediff_video.chain import build_pipeline
-from osediff_video.options import Order
-from osediff_video.plan import plan_video
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
 from tests.support.media_files import packets
 from tests.support.ray_nodes import ENVIRONMENT, PATIENCE_S, finished, wait_until
 from tests.support.seedvr2_files import write_seedvr2

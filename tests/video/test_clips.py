@@ -15,8 +15,8 @@ import pytest
 from image_core.device.memory import Workload
 from image_core.errors import CheckpointError, NotFiniteError
 from osediff_video import Format, Frame, Runner, Task, VideoOptions, probe, upscale, upscale_frames
+from osediff_video.planning.resolve import resolve_job
 from osediff_video.prefetch import prefetch
-from osediff_video.resolve.job import resolve_job
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stages.clips import Clips, describe_clips
 from osediff_video.warmup import NEVER, Driver, Link, Span

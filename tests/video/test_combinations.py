@@ -6,9 +6,9 @@ from fractions import Fraction
 import numpy as np
 import pytest
 
-from osediff_video.encoding import Encoding
-from osediff_video.options import VideoOptions
-from osediff_video.run import upscale_video
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.run.video import upscale_video
 from tests.support.media_files import read, write_video
 from tests.support.tiny_lite import random_generator, upscaler
 

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from image_core.controls import CALIBRATIONS, Controls, chosen_controls, round_controls
 from image_core.errors import CheckpointError, MediaError, PresetError
+from image_core.options.controls import CALIBRATIONS, Controls, chosen_controls, round_controls
 from osediff_video import (
     Encoding,
     UpscaleOptions,
@@ -19,14 +19,15 @@ from osediff_video import (
     upscale,
     upscale_image,
 )
-from osediff_video.farm.joining import assemble_job
-from osediff_video.farm.planning import plan_job
-from osediff_video.farm.segment_range import make_range
-from osediff_video.options import Order
-from osediff_video.parsing import parse_segments
-from osediff_video.plan import plan_video
-from osediff_video.run import build_pipeline, upscale_video
+from osediff_video.chain import build_pipeline
+from osediff_video.options.parsing import parse_segments
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
+from osediff_video.run.video import upscale_video
 from osediff_video.sources.bookmarks import Bookmarks
+from osediff_video.workflow.cluster.assemble import assemble_job
+from osediff_video.workflow.cluster.planning import plan_job
+from osediff_video.workflow.cluster.segment_range import make_range
 from tests.commands.test_cli import run
 from tests.support.media_files import packets
 from tests.support.tiny_compact import pan, write_clip, write_model, write_restoration_model

@@ -6,13 +6,13 @@ import pytest
 from PIL import Image
 
 from osediff_video import Encoding, VideoOptions, read_frame, upscale
+from osediff_video.files.suffixes import PIPE
 from osediff_video.images.conversion import choose_background, convert_picture, encode_level
 from osediff_video.images.hdr_stills import to_srgb
 from osediff_video.images.image_file import ImageFile, read_image, wrap_frame, write_image
 from osediff_video.media.probe import probe
-from osediff_video.options import Order
-from osediff_video.plan import plan_video
-from osediff_video.suffixes import PIPE
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
 from osediff_video.types import ColorTags
 from tests.support.media_files import read
 from tests.support.photographs import draw_photograph

@@ -9,20 +9,21 @@ import pytest
 from PIL import Image
 
 from image_core.errors import MediaError, OutputError
-from osediff_video.encoding import Encoding
-from osediff_video.farm.joining import assemble_job
-from osediff_video.farm.planning import plan_job
-from osediff_video.farm.segment_range import make_range
 from osediff_video.job.coverage import find_gaps, read_source_times
 from osediff_video.job.folder import job_folder
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.writing.segment import Segment
-from osediff_video.options import Order, VideoOptions
-from osediff_video.plan import plan_video
-from osediff_video.run import upscale_video
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
+from osediff_video.run.video import upscale_video
 from osediff_video.sources.folder import FolderSource
 from osediff_video.sources.kinds import kind_of
+from osediff_video.workflow.cluster.assemble import assemble_job
+from osediff_video.workflow.cluster.planning import plan_job
+from osediff_video.workflow.cluster.segment_range import make_range
 from tests.support import odd_clocks, woven
 from tests.support.media_files import copy, sample_image, write_video
 from tests.support.plain_resize import PlainResize

@@ -6,10 +6,10 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
-from image_core.controls import USUAL_CALIBRATION, Controls, round_controls
+from image_core.options.controls import USUAL_CALIBRATION, Controls, round_controls
 from osediff_video import UpscaleOptions
-from osediff_video.runner.damage import OverallDamage
-from osediff_video.runner.damage_tracker import GROUP_FRAMES, LASTING_GROUPS, DamageTracker
+from osediff_video.pipeline.damage import OverallDamage
+from osediff_video.pipeline.damage_tracker import GROUP_FRAMES, LASTING_GROUPS, DamageTracker
 from osediff_video.types import Frame
 
 SEGMENT_FRAMES = 36

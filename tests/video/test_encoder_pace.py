@@ -2,10 +2,10 @@
 
 import pytest
 
-from osediff_video.encoding import Encoding
 from osediff_video.job.encoder_pace import could_use_hardware, encoder_for_device, with_encoder_hint
-from osediff_video.options import Order
-from osediff_video.plan import plan_video
+from osediff_video.options.encoding import Encoding
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
 from tests.support.media_files import write_video
 
 

@@ -9,7 +9,7 @@ import pytest
 from osediff_video import Encoding, load_upscaler, probe
 from osediff_video.media.writing import encoder
 from osediff_video.media.writing.encoder_threads import limit_threads
-from osediff_video.processes import layout
+from osediff_video.run.processes import layout
 from tests.support.motion import pan
 from tests.video.test_interpolation import clip
 

@@ -6,8 +6,8 @@ from fractions import Fraction
 import pytest
 
 from osediff_video import Progress, VideoOptions, preview, upscale
-from osediff_video.output_format import output_size
-from osediff_video.parsing import parse_size
+from osediff_video.options.parsing import parse_size
+from osediff_video.planning.output_format import output_size
 from tests.support.media_files import write_video
 from tests.support.plain_resize import PlainResize
 

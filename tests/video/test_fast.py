@@ -3,9 +3,9 @@
 import numpy as np
 import pytest
 
-from image_core.compact.weights import RESTORATION, read_weights
 from image_core.errors import OutputError
 from image_core.models.catalogue import find_model
+from image_core.networks.compact.weights import RESTORATION, read_weights
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale, upscale_frames
 from osediff_video.stages.deinterlace import uses_network
 from tests.support.released_jobs import rewrite_job

@@ -6,11 +6,11 @@ import torch
 
 from image_core.engines.feature_blend import FEATURE_WEIGHT, mix_features, restore_variance
 from image_core.engines.interface import Previous
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.load import load_bundle
-from osediff_video.encoding import Encoding
-from osediff_video.options import VideoOptions
-from osediff_video.run import upscale_video
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.run.video import upscale_video
 from tests.image_core.test_tiny_decoder import write_tiny
 from tests.support.media_files import read
 from tests.support.pans import lossless_video, pan
@@ -107,7 +107,7 @@ def test_tiles_blend_pixels_and_say_so(tiny_bundle, source, monkeypatch):
 @pytest.mark.slow
 def test_a_resumed_job_has_the_same_bits_whatever_would_be_planned_now(tiny_bundle, tmp_path, monkeypatch):
     source = lossless_video(tmp_path / "in.mkv", [image[:67, :32] for image in pan(5, 20, noise=3)[1]])
-    monkeypatch.setattr("osediff_video.plan.VideoPlan.segment_frames", 12)
+    monkeypatch.setattr("osediff_video.planning.plan.VideoPlan.segment_frames", 12)
 
     def stop(state):
         if state.frames >= 19:

@@ -10,13 +10,13 @@ import numpy as np
 import pytest
 
 from benchmarks.support.film_damage import draw_dirt, draw_flicker, measure_flicker, measure_jitter, track_corners
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
 from osediff_video import Encoding, VideoOptions, probe, upscale
 from osediff_video.chain import build_pipeline
 from osediff_video.flow.warp import warp
+from osediff_video.pipeline.samples import PairRepair
 from osediff_video.planes.picture import FOR_RGB
-from osediff_video.runner.samples import PairRepair
 from osediff_video.stages.film.deflicker import Deflicker
 from osediff_video.stages.film.despot import Despot
 from osediff_video.stages.film.stabilize import MOST_ZOOM, Stabilize, TrackCamera, View
@@ -24,7 +24,7 @@ from osediff_video.stages.film.window import USUAL_RATE
 from osediff_video.stages.motion import Motion
 from osediff_video.stages.pictures import Pictures
 from osediff_video.types import Frame, Planes
-from osediff_video.workflow.film_advice import advise_repairs
+from osediff_video.workflow.inspect.film.advice import advise_repairs
 from tests.support.media_files import read
 from tests.support.stages import format_of, through, with_motion
 

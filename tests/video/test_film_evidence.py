@@ -9,9 +9,9 @@ import pytest
 from benchmarks.support.color_damage import delay_chroma, write_yuv
 from osediff_video import probe
 from osediff_video.types import Frame
-from osediff_video.workflow.film_advice import advise_repairs, judge_evidence
-from osediff_video.workflow.film_evidence import measure_samples
-from osediff_video.workflow.film_samples import Sample
+from osediff_video.workflow.inspect.film.advice import advise_repairs, judge_evidence
+from osediff_video.workflow.inspect.film.evidence import measure_samples
+from osediff_video.workflow.inspect.film.samples import Sample
 from osediff_video.workflow.restore.settings import Settings
 from osediff_video.workflow.restore.videos import choose_for_video
 

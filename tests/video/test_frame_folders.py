@@ -8,13 +8,13 @@ from PIL import Image
 
 from cli.jobs.sources import jobs
 from image_core.errors import MediaError
-from osediff_video.encoding import Encoding
+from osediff_video.files.suffixes import ending
 from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.metadata.exif import ORIENTATION
-from osediff_video.options import VideoOptions
-from osediff_video.run import upscale_video
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.run.video import upscale_video
 from osediff_video.sources.folder import FolderSource
-from osediff_video.suffixes import ending
 from tests.support.media_files import sample_image
 from tests.support.plain_resize import PlainResize
 from tests.video.test_image_kinds import ADOBE, simple_profile

@@ -11,6 +11,7 @@ from PIL import Image, ImageCms, PngImagePlugin
 from PIL.TiffImagePlugin import ImageFileDirectory_v2
 
 from image_core.errors import ImageError, OutputError
+from osediff_video.files.target import check_image_target, check_target
 from osediff_video.images import png, profiles
 from osediff_video.images.edges import extend_colors
 from osediff_video.images.image_file import ImageFile, read_image, write_image
@@ -20,7 +21,6 @@ from osediff_video.media.writing.encoder_priority import keeping_priority
 from osediff_video.metrics.table import score_folders
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.frame_headers import read_header
-from osediff_video.target import check_image_target, check_target
 from tests.support.media_files import sample_image
 
 DEEP = np.random.default_rng(0).integers(0, 65536, (9, 7, 4), dtype=np.uint16)

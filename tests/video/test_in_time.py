@@ -14,10 +14,10 @@ from image_core.images import to_eight_bit
 from image_core.upscalers.restored import RestoredUpscaler
 from osediff_video import OutputError, UpscaleOptions, VideoOptions, load_upscaler, upscale, upscale_frames
 from osediff_video.shots.overrides import SceneOverrides
-from osediff_video.stages.blend import Blend
-from osediff_video.stages.detail.anchors import Anchors
-from osediff_video.stages.detail.live import LiveDetail
 from osediff_video.stages.pace import FAST, FULL, RESIZED, Clock, InTime, Pace
+from osediff_video.stages.temporal.blend import Blend
+from osediff_video.stages.upscale.anchors import Anchors
+from osediff_video.stages.upscale.live import LiveDetail
 from osediff_video.types import Frame
 from tests.commands.test_cli import run
 from tests.support.media_files import read, read_times, sample_image, write_video
@@ -142,7 +142,7 @@ def test_frames_keep_place_and_time_and_are_made_as_is_said(way, source, tmp_pat
     def cost_of(upscaler, *_):
         return 99.0 if ("fast" if upscaler.options.fast else "asked") in slow else 0.0
 
-    monkeypatch.setattr("osediff_video.stages.detail.live.measure_cost", cost_of)
+    monkeypatch.setattr("osediff_video.stages.upscale.live.measure_cost", cost_of)
     words = ["--model", "lite", "--scale", "2", "--pipe-format", "nut", "--temporal", "off"]
     outcome = piped(source, *words, "--realtime", "--latency", "60")
     images, times = images_of(outcome, tmp_path / "out.nut")
@@ -168,7 +168,7 @@ def test_a_frame_that_is_not_ready_when_it_must_be_is_resized(source, tmp_path, 
         time.sleep(1.5)
         return slow(*given)
 
-    monkeypatch.setattr("osediff_video.stages.detail.live.measure_cost", lambda *_: 0.0)
+    monkeypatch.setattr("osediff_video.stages.upscale.live.measure_cost", lambda *_: 0.0)
     monkeypatch.setattr(RestoredUpscaler, "forward", forward)
     outcome = piped(source, "--model", "lite", "--scale", "2", "--realtime", "--latency", "0.1")
     images, times = images_of(outcome, tmp_path / "out.mkv")
@@ -182,7 +182,7 @@ def test_a_frame_that_is_not_ready_when_it_must_be_is_resized(source, tmp_path, 
 def test_what_stands_still_is_restored_once_there_is_time(monkeypatch):
     """It equals the frame before, which was resized: a slide would stay soft for as long as it is shown."""
     ways, [image] = iter((RESIZED, FULL, FULL)), sample_images(1, 24, 32)
-    monkeypatch.setattr("osediff_video.stages.detail.live.measure_cost", lambda *_: 0.0)
+    monkeypatch.setattr("osediff_video.stages.upscale.live.measure_cost", lambda *_: 0.0)
     monkeypatch.setattr(Pace, "choose", lambda *_: next(ways))
     model = upscaler(random_generator(), scale=2)
     scenes, source = SceneOverrides((), VideoOptions(realtime=True, latency_s=60), model), format_of(Frame(image))
@@ -200,7 +200,7 @@ def test_what_stands_still_is_restored_once_there_is_time(monkeypatch):
 @pytest.mark.integration
 def test_a_machine_that_is_too_slow_says_so_and_still_gives_every_frame(source, tmp_path, monkeypatch):
     """What it measured first does not hold: frames are late until it has learnt, and then are resized."""
-    monkeypatch.setattr("osediff_video.stages.detail.live.measure_cost", lambda *_: 0.0)
+    monkeypatch.setattr("osediff_video.stages.upscale.live.measure_cost", lambda *_: 0.0)
     outcome = piped(source, "--model", "lite", "--scale", "4", "--realtime", "--latency", "0.05")
     images, times = images_of(outcome, tmp_path / "out.mkv")
     assert times == read_times(source) and len(images) == len(TIMES)

@@ -23,8 +23,8 @@ from osediff_video import (
 )
 from osediff_video.chain import build_pipeline
 from osediff_video.media.probe import probe
-from osediff_video.options import Order
-from osediff_video.plan import plan_video
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
 from osediff_video.sources.comparison import open_comparison
 from tests.commands.test_cli import run
 from tests.support.media_files import packets, read, read_times, write_video
@@ -240,7 +240,7 @@ def test_a_timecode_is_converted(name, tmp_path):
 
 
 def test_probe_presets_and_previews_know_the_new_rate(tmp_path, monkeypatch):
-    monkeypatch.setattr("osediff_video.workflow.sample.MOST_STARTUP", 0)
+    monkeypatch.setattr("osediff_video.workflow.preview.sample.MOST_STARTUP", 0)
     source, preset = clip(tmp_path / "in.mkv", pans(10)), tmp_path / "smooth.toml"
     preset.write_text('model = "none"\n[video]\ninterpolate = 50\n')
     assert "50 fps (about 20 frames)" in run("probe", source, "--preset-file", preset)
@@ -315,7 +315,7 @@ def test_a_job_outlasts_new_weights(tmp_path, monkeypatch):
     source = clip(tmp_path / "in.mkv", pans(26, 0), 6)
     job = [source, *PLAIN, "--interpolate", "2x", "-o", tmp_path / "out.mkv"]
     with monkeypatch.context() as earlier:
-        earlier.setattr("osediff_video.plan.Interpolation.files", (source,))
+        earlier.setattr("osediff_video.planning.plan.Interpolation.files", (source,))
         run("plan", *job)
         run("upscale", *job, "--segments", 0)
     assert "48 from an earlier run" in run("upscale", *job)

@@ -15,10 +15,10 @@ import numpy as np
 import pytest
 
 from image_core.errors import MediaError, OutputError
-from osediff_video.encoding import Encoding
 from osediff_video.job.folder import Job, job_folder
 from osediff_video.job.manifest import Manifest
 from osediff_video.media.probe import probe
+from osediff_video.options.encoding import Encoding
 from tests.support.media_files import FAST, copy, packets, read, read_times, write_video
 from tests.support.rich_video import write_rich
 
@@ -30,8 +30,8 @@ NURSERY = """
 import os, signal, sys, time, traceback
 from pathlib import Path
 from tests.support.plain_resize import PlainResize
-from osediff_video.encoding import Encoding
-from osediff_video.run import upscale_video
+from osediff_video.options.encoding import Encoding
+from osediff_video.run.video import upscale_video
 
 class Slow(PlainResize):
     def predict(self, images, *rest):
@@ -127,8 +127,8 @@ class StopAt(BaseException):
 
 def stopped_copy(source, target, frames, encoding=FAST, **options):
     """Copy and stop after so many frames, as Ctrl-C would."""
-    from osediff_video.options import VideoOptions
-    from osediff_video.run import upscale_video
+    from osediff_video.options.video import VideoOptions
+    from osediff_video.run.video import upscale_video
     from tests.support.plain_resize import PlainResize
 
     def progress(state):
@@ -239,9 +239,9 @@ def test_a_disk_that_takes_no_more_is_said_and_the_work_is_kept(video, tmp_path,
 import errno, resource, sys
 from pathlib import Path
 from image_core.errors import OutputError
-from osediff_video.encoding import Encoding
+from osediff_video.options.encoding import Encoding
 from tests.support.plain_resize import PlainResize
-from osediff_video.run import upscale_video
+from osediff_video.run.video import upscale_video
 if {is_full}:
     errno.EFBIG = -1
 resource.setrlimit(resource.RLIMIT_FSIZE, (40_000, 40_000))

@@ -15,11 +15,12 @@ from PIL import Image
 from image_core.device.scheduler import Scheduler
 from image_core.errors import MediaError, OutputError
 from image_core.storage.sealed import read_sealed, write_sealed
-from osediff_video.encoding import Encoding
 from osediff_video.job.folder import job_folder
-from osediff_video.options import Order, VideoOptions
-from osediff_video.plan import plan_video
-from osediff_video.run import upscale_planned, upscale_video
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
+from osediff_video.run.video import upscale_planned, upscale_video
 from tests.support.media_files import FAST, copy, packets, read, sample_image, write_video
 from tests.support.plain_resize import PlainResize
 from tests.support.tiny_lite import random_generator, upscaler

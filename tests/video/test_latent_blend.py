@@ -7,14 +7,14 @@ import numpy as np
 import pytest
 import torch
 
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.interface import BlendProfile, Request
 from image_core.upscalers.load import load_bundle
 from osediff_video import upscale_frames
-from osediff_video.encoding import Encoding
-from osediff_video.options import VideoOptions
-from osediff_video.run import upscale_video
-from osediff_video.stages.detail.color_stats import STATS_FRAMES, STATS_SPAN
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.run.video import upscale_video
+from osediff_video.stages.upscale.color_stats import STATS_FRAMES, STATS_SPAN
 from osediff_video.types import Frame
 from tests.support.media_files import read
 from tests.support.pans import lossless_video, pan, spread

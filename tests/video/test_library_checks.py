@@ -11,21 +11,23 @@ import numpy as np
 import pytest
 
 from image_core.errors import MediaError, OutputError
-from image_core.options import Draws, UpscaleOptions
+from image_core.options.upscale import Draws, UpscaleOptions
 from osediff_video import Encoding, VideoOptions, api, read_preset, upscale, upscale_frames
+from osediff_video.chain import build_pipeline
+from osediff_video.files.placing import put_in_place
 from osediff_video.images.image_file import ImageFile, pixels_of, read_image, write_image
 from osediff_video.job import finalize
-from osediff_video.options import Order
-from osediff_video.placing import put_in_place
-from osediff_video.plan import VideoPlan, plan_video
-from osediff_video.run import Progress, build_pipeline, upscale_planned, upscale_video
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import VideoPlan, plan_video
+from osediff_video.run.video import upscale_planned, upscale_video
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.comparison import compose
 from osediff_video.sources.folder import list_frames
 from osediff_video.sources.open import open_source
-from osediff_video.stages.detail import stage as model_stage
 from osediff_video.stages.motion import Motion
+from osediff_video.stages.upscale import stage as model_stage
 from osediff_video.types import Frame
+from osediff_video.types.progress import Progress
 from tests.support.media_files import FAST, sample_image, write_video
 from tests.support.plain_resize import PlainResize
 from tests.support.stages import format_of, stage_of
@@ -131,7 +133,7 @@ def plan_of(video, **options):
 @pytest.mark.integration
 def test_maps_of_a_video_are_asked_for_with_draws_and_seed(video, generator, tmp_path, monkeypatch):
     plan, written = plan_of(video, uncertainty=str(tmp_path), draws=3, seed=9, temporal="off"), []
-    monkeypatch.setattr("osediff_video.stages.detail.uncertainty.write_map", lambda *given: written.append(given))
+    monkeypatch.setattr("osediff_video.stages.upscale.uncertainty.write_map", lambda *given: written.append(given))
     list(build_pipeline(plan, upscaler(generator, scale=1)).frames())
     assert [(given[0].parent, given[3]) for given in written] == [(tmp_path, Draws(3, 9))] * 6
 
@@ -202,7 +204,7 @@ def test_a_source_that_changes_while_its_sound_is_copied_gives_no_result(video, 
 def test_a_target_that_appears_at_the_last_moment_stays(tmp_path, monkeypatch):
     part, place = tmp_path / "part", tmp_path / "out.mkv"
     part.write_text("ours")
-    monkeypatch.setattr("osediff_video.placing.check_replaceable", lambda *_: place.write_text("theirs"))
+    monkeypatch.setattr("osediff_video.files.placing.check_replaceable", lambda *_: place.write_text("theirs"))
     with pytest.raises(OutputError, match="appeared in the meantime"):
         put_in_place(part, place, overwrite=False)
     assert place.read_text() == "theirs" and part.read_text() == "ours"
@@ -278,7 +280,7 @@ def test_freed_memory_is_given_back_now_and_then(video, monkeypatch, least_pixel
 def test_each_frame_is_finished_as_its_shot_asks(video, tmp_path, generator, monkeypatch):
     (tmp_path / "shots.toml").write_text("[[shot]]\nstart = 0.1\nkeep_tones = true\n")
     plan, model = plan_of(video, shots=str(tmp_path / "shots.toml"), cuts="off"), upscaler(generator, scale=1)
-    monkeypatch.setattr("osediff_video.stages.blend.restore_tones", lambda image, _: np.zeros_like(image))
+    monkeypatch.setattr("osediff_video.stages.temporal.blend.restore_tones", lambda image, _: np.zeros_like(image))
     kept = [not frame.image.any() for _, frame in build_pipeline(plan, model).frames()]
     assert kept == [False] * 3 + [True] * 3  # the fourth of 25 a second is the first after 0.1 s
 

@@ -8,7 +8,7 @@ import pytest
 
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, upscale
 from osediff_video.stages.pace import Clock
-from osediff_video.stages.restore import live as live_stages
+from osediff_video.stages.recurrent import live as live_stages
 from osediff_video.types import Frame
 from tests.support.tiny_compact import pan, write_clip
 

@@ -8,11 +8,11 @@ import pytest
 from PIL import Image
 
 from image_core.errors import OutputError
-from osediff_video.encoding import Encoding
+from osediff_video.files.suffixes import frame_name, is_pattern, matcher, split_pattern
 from osediff_video.images.image_file import ImageFile, read_image, write_image
-from osediff_video.options import VideoOptions
-from osediff_video.run import upscale_video
-from osediff_video.suffixes import frame_name, is_pattern, matcher, split_pattern
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.run.video import upscale_video
 from tests.commands.test_cli import run
 from tests.support.media_files import sample_image, write_video
 from tests.support.plain_resize import PlainResize

@@ -8,16 +8,16 @@ import numpy as np
 import pytest
 
 from image_core.errors import NotFiniteError
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.one_step import OneStepUpscaler
 from osediff_video import Encoding, VideoOptions
 from osediff_video.chain import build_pipeline
-from osediff_video.options import Order
-from osediff_video.plan import plan_video
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
 from osediff_video.prefetch import map_ahead
-from osediff_video.stages.detail import overlap
-from osediff_video.stages.detail.stage import Detail
+from osediff_video.stages.upscale import overlap
+from osediff_video.stages.upscale.stage import Detail
 from tests.support.media_files import sample_image, write_video
 from tests.support.tiny_successors import write_adcsr
 

@@ -14,7 +14,7 @@ from osediff_video.images.image_file import read_image, write_image
 from osediff_video.images.multi_picture import end_of_jpeg
 from osediff_video.images.profiles import to_srgb
 from osediff_video.sources.open import open_source
-from osediff_video.workflow.watch import arrived
+from osediff_video.workflow.batch.watch import arrived
 from tests.support.media_files import sample_image
 
 XMP = b"""<x:xmpmeta xmlns:x="adobe:ns:meta/"><rdf:RDF xmlns:rdf="http://www.w3.org/1999/02/22-rdf-syntax-ns#">

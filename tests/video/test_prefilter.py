@@ -12,7 +12,7 @@ from image_core.errors import CheckpointError
 from image_core.images import resize_bicubic
 from image_core.storage.files import sha256
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale, upscale_frames
-from osediff_video.farm.worker import ModelChoice, Worker
+from osediff_video.workflow.cluster.worker import ModelChoice, Worker
 from tests.support.community_models import compact, write_model
 from tests.support.media_files import write_video
 from tests.support.tiny_lite import sample_images

@@ -13,8 +13,8 @@ import pytest
 from image_core.device.cgroups import read_cpu_quota
 from image_core.device.processor import default_threads
 from osediff_video import Encoding, VideoOptions, api, load_upscaler, probe, unfinished_frames
-from osediff_video.processes import layout, pool
-from osediff_video.suffixes import job_folder
+from osediff_video.files.suffixes import job_folder
+from osediff_video.run.processes import layout, pool
 from tests.commands.test_cli import run
 from tests.support.media_files import packets
 from tests.support.motion import pan
@@ -99,7 +99,7 @@ import sys
 MOCK = "from tests.support import pretended; pretended.install('cuda'); "
 exec(MOCK)
 from osediff_video import Encoding, upscale
-from osediff_video.processes import pool
+from osediff_video.run.processes import pool
 pool.PROGRAM = pool.PROGRAM.replace("from osediff", MOCK + "from osediff")
 for count in (1, 2):
     pool.count_processes = lambda *_: count
@@ -171,7 +171,7 @@ def test_an_interrupt_ends_the_workers(source, tmp_path, monkeypatch):
 PAUSING = """
 import sys, time
 from osediff_video import Encoding, upscale
-from osediff_video.processes import pool
+from osediff_video.run.processes import pool
 pool.count_processes = lambda *_: 2
 pause = lambda state: state.kept >= 72 and (print(flush=True), time.sleep(99))
 upscale(*sys.argv[1:], scale=2, encoding=Encoding("ffv1"), progress=pause)

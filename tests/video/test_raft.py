@@ -11,10 +11,10 @@ from torchvision.models.optical_flow import raft_large, raft_small
 
 from cli.main import cli
 from image_core.errors import CheckpointError
-from osediff_video.encoding import Encoding
 from osediff_video.flow.raft import load_raft, torchvision_names
-from osediff_video.options import VideoOptions
-from osediff_video.run import upscale_video
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.run.video import upscale_video
 from osediff_video.types import Frame
 from tests.support.media_files import read, write_video
 from tests.support.plain_resize import PlainResize

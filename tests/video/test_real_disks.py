@@ -22,10 +22,10 @@ from image_core.errors import ImageError, MediaError, OutputError, ReadError
 from image_core.storage import reading
 from image_core.storage.files import write_whole
 from image_core.storage.reading import InputFile, open_input
-from osediff_video.encoding import Encoding
 from osediff_video.job.folder import Job, job_folder, unfinished_frames
 from osediff_video.job.manifest import Manifest
 from osediff_video.media.container import LOCAL, open_container, readable_packets
+from osediff_video.options.encoding import Encoding
 from tests.support.media_files import copy, packets, read, sample_image, write_video
 from tests.video.test_job import stopped_copy
 

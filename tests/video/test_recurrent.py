@@ -12,11 +12,11 @@ from PIL import Image
 from image_core.images import with_depth
 from image_core.kernel import expression
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale
-from osediff_video.options import Order
-from osediff_video.plan import plan_video
+from osediff_video.chain import build_pipeline
 from osediff_video.planes.resampling import make_layout, resample
-from osediff_video.run import build_pipeline
-from osediff_video.stages.restore.stage import WARMUP_FRAMES, Restore
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
+from osediff_video.stages.recurrent.stage import WARMUP_FRAMES, Restore
 from osediff_video.types.planes import CENTER, LEFT
 from tests.support import community_models
 from tests.support.media_files import read

@@ -8,8 +8,8 @@ import pytest
 from PIL import Image
 
 from benchmarks.support.color_damage import STOCKS, fade_image, measure_difference
-from image_core.controls import Controls
 from image_core.images import to_eight_bit
+from image_core.options.controls import Controls
 from osediff_video import (
     Encoding,
     Frame,
@@ -25,10 +25,10 @@ from osediff_video.color.fading import fit_curves, sample_tones
 from osediff_video.color.reel import Reel
 from osediff_video.images.image_file import read_image
 from osediff_video.images.restore import restore_color
-from osediff_video.runner.fading import sample_opening
+from osediff_video.pipeline.fading import sample_opening
 from osediff_video.shots.overrides import get_damage
 from osediff_video.stages.restore_color import correct_frame
-from osediff_video.workflow.look_advice import suggest_look_options
+from osediff_video.workflow.inspect.look_advice import suggest_look_options
 from tests.support.media_files import read
 from tests.support.photographs import draw_photograph
 from tests.support.tiny_compact import write_clip
@@ -241,7 +241,7 @@ def test_files_arrays_and_a_stream_of_two_frames_agree(tmp_path):
 @pytest.mark.integration
 @pytest.mark.parametrize("option", ["restore_color", "faces"])
 def test_hdr_is_refused_before_the_work(option, shared, tmp_path, monkeypatch):
-    monkeypatch.setattr("image_core.models.faces.find_file", Path)
+    monkeypatch.setattr("image_core.models.download.faces.find_file", Path)
     with pytest.raises(MediaError, match="this is HDR"):
         upscale(shared / "cases/hdr10.mkv", tmp_path / "out.mkv", options=UpscaleOptions(2, **{option: True}))
     assert not list(tmp_path.iterdir())

@@ -7,11 +7,11 @@ import cv2
 import numpy as np
 import pytest
 
-from image_core.compact.doubler import FrameInput
-from image_core.compact.upscaler import CompactUpscaler
+from image_core.networks.compact.doubler import FrameInput
+from image_core.upscalers.compact import CompactUpscaler
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale
 from osediff_video.flow.duplicates import BLOCK, choose_active_regions
-from osediff_video.stages.restore.regions import double_regions
+from osediff_video.stages.recurrent.regions import double_regions
 from tests.support.media_files import write_video
 from tests.video.test_coarse_flow import moved, texture
 from tests.video.test_job import StopAt

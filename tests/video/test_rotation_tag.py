@@ -58,7 +58,7 @@ def begin_unrotated(source, target, monkeypatch):
     """Leave one segment as 0.9.0 wrote it; return the function that resumes the job, and the job's folder."""
     run = partial(upscale, source, model="none", scale=2, video=KEPT)
     with monkeypatch.context() as earlier_release, pytest.raises(InterruptedError):
-        earlier_release.setattr("osediff_video.plan.HOLD_ROTATION", (".ts", ".gif", ""))
+        earlier_release.setattr("osediff_video.planning.plan.HOLD_ROTATION", (".ts", ".gif", ""))
         run(target, progress=stop_after_a_segment)
     (folder,) = source.parent.glob("*.osediff")
     rewrite_job(folder, "0.9.0")

@@ -8,20 +8,21 @@ import pytest
 import torch
 
 from image_core.errors import CheckpointError, MediaError
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.interface import Workload
 from image_core.upscalers.load import load_bundle
+from osediff_video.chain import build_pipeline
 from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.job.manifest import build_manifest
-from osediff_video.options import Order, VideoOptions
-from osediff_video.parsing import parse_number, parse_time
-from osediff_video.plan import plan_video
-from osediff_video.run import build_pipeline
+from osediff_video.options.parsing import parse_number, parse_time
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
 from osediff_video.shots.cuts import read_cut_list
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.shots.scenes import Scenes
 from osediff_video.shots.shot_list import read_shot_list
-from osediff_video.stages.detail.stage import Detail
+from osediff_video.stages.upscale.stage import Detail
 from osediff_video.types import Frame
 from tests.support.media_files import FAST, sample_image
 from tests.support.stages import format_of

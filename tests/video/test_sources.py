@@ -8,7 +8,7 @@ import pytest
 from PIL import Image
 
 from image_core.errors import MediaError, OseDiffError
-from osediff_video.options import VideoOptions
+from osediff_video.options.video import VideoOptions
 from osediff_video.sources.arrays import ArraySource
 from osediff_video.sources.comparison import Comparison
 from osediff_video.sources.open import open_source

@@ -10,8 +10,8 @@ from image_core.errors import MediaError, OutputError
 from image_core.images import resize_bicubic
 from osediff_video import read_frame, still
 from osediff_video.metrics.image import luma, psnr
-from osediff_video.workflow.burst import fuse_burst
-from osediff_video.workflow.still import around
+from osediff_video.workflow.preview.multi_frame import fuse_burst
+from osediff_video.workflow.preview.still import around
 from tests.commands.test_cli import run
 from tests.support.filmed_pages import HEIGHT, WIDTH, hand_held, printed, small
 from tests.support.media_files import write_video

@@ -12,11 +12,10 @@ import pytest
 from image_core.errors import OutputError
 from image_core.models.catalogue import find_model
 from image_core.models.identity import weights_digest
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.storage.sealed import read_sealed, write_sealed
-from osediff_video import missing_segments, upscale
-from osediff_video.encoding import Encoding
-from osediff_video.farm.planning import plan_job
+from osediff_video import upscale
+from osediff_video.chain import build_pipeline
 from osediff_video.job import manifest
 from osediff_video.job.finished import UNKNOWN_SETTINGS, record_file
 from osediff_video.job.order import order_from, order_values
@@ -24,8 +23,12 @@ from osediff_video.job.record import read_record
 from osediff_video.job.resume import resumed_backend
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.migrations.settings import BEFORE_IT_EXISTED
-from osediff_video.options import Order, VideoOptions
-from osediff_video.run import build_pipeline, upscale_video
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.order import Order
+from osediff_video.run import segments as missing_segments
+from osediff_video.run.video import upscale_video
+from osediff_video.workflow.cluster.planning import plan_job
 from tests.support.media_files import read, write_video
 from tests.support.plain_resize import PlainResize
 from tests.support.released_jobs import read_files, read_recorded, rewrite_job

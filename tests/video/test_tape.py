@@ -12,7 +12,7 @@ from benchmarks.color_repairs import read_yuv
 from benchmarks.support.color_damage import SUBCARRIERS, add_crosstalk, delay_chroma, write_yuv
 from osediff_video import Frame, VideoOptions, read_preset, upscale_frames
 from osediff_video.color.chroma_delay import find_chroma_delay
-from osediff_video.parsing import parse_chroma_shift, parse_time
+from osediff_video.options.parsing import parse_chroma_shift, parse_time
 from osediff_video.planes.picture import FOR_RGB
 from osediff_video.stages.tape.chroma_shift import ChromaShift
 from osediff_video.stages.tape.dedot import Dedot

@@ -9,14 +9,14 @@ from click.testing import CliRunner
 
 from cli.main import cli
 from image_core.errors import ImageError, MediaError, OutputError
-from osediff_video.encoding import Encoding
+from osediff_video.files.placing import put_in_place
+from osediff_video.files.target import check_image_target, check_target
 from osediff_video.images import restore
 from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.images.restore import check_size_fits
-from osediff_video.options import VideoOptions
-from osediff_video.placing import put_in_place
-from osediff_video.run import upscale_video
-from osediff_video.target import check_image_target, check_target
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.run.video import upscale_video
 from tests.support.media_files import sample_image, write_video
 from tests.support.plain_resize import PlainResize
 
@@ -120,7 +120,7 @@ def test_without_hard_links_nothing_is_replaced_either(tmp_path, monkeypatch):
     def refuse(*_):
         raise OSError("no hard links here")
 
-    monkeypatch.setattr("osediff_video.placing.os.link", refuse)
+    monkeypatch.setattr("osediff_video.files.placing.os.link", refuse)
     part, target = tmp_path / "part", tmp_path / "result.mp4"
     part.write_text("ours")
     put_in_place(part, target, overwrite=False)

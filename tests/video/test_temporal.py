@@ -8,12 +8,12 @@ import numpy as np
 import pytest
 
 from image_core.errors import MediaError
-from osediff_video.encoding import Encoding
 from osediff_video.flow import estimate as flow_module
 from osediff_video.flow.matching import match_images
 from osediff_video.flow.warp import resize_flow, warp
-from osediff_video.options import VideoOptions
-from osediff_video.run import upscale_video
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.run.video import upscale_video
 from osediff_video.shots.cuts import SETTLED, mark_cuts, mark_listed_cuts, read_cut_list
 from osediff_video.stages.motion import Motion
 from osediff_video.types import Frame

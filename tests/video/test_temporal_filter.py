@@ -11,13 +11,13 @@ import pytest
 from image_core.images import with_depth
 from osediff_video import Encoding, VideoOptions, upscale_frames
 from osediff_video.chain import build_pipeline
-from osediff_video.options import Order
-from osediff_video.plan import plan_video
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
 from osediff_video.shots.overrides import SceneOverrides
-from osediff_video.stages.detail.anchors import Anchors
 from osediff_video.stages.temporal.live import LiveFilter
+from osediff_video.stages.upscale.anchors import Anchors
 from osediff_video.types import Frame
-from osediff_video.workflow.frame_preview import preview_frame
+from osediff_video.workflow.preview.frame import preview_frame
 from tests.support.inventing import HEIGHT, WIDTH, Inventor, film_scene
 from tests.support.pans import lossless_video
 from tests.support.stages import format_of, through, with_motion
@@ -217,7 +217,7 @@ def test_segments_give_the_bits_of_the_whole(video, tmp_path, monkeypatch):
     truths = [*draw_case("blink")[:14], *film_scene(5, seed=5)]
     truths[7:10] = 3 * [truths[7]]  # a drawing across a key frame
     model = Inventor(truths, 2)
-    monkeypatch.setattr("osediff_video.plan.VideoPlan.segment_frames", 5)
+    monkeypatch.setattr("osediff_video.planning.plan.VideoPlan.segment_frames", 5)
     source = lossless_video(tmp_path / "in.mkv", model.sources)
     plan = plan_video(Order(source, tmp_path / "out.mkv", 2, Encoding("ffv1"), VideoOptions(**video)))
 

@@ -10,7 +10,7 @@ from PIL import Image, ImageDraw, ImageFont
 
 from image_core.errors import CheckpointError, ModelNotFoundError
 from image_core.images import to_tensor
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.prompter import load_prompter
 from image_core.prompts.written import Line, load_reader, said_of

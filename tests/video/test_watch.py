@@ -12,8 +12,8 @@ from PIL import Image
 from osediff_video import MediaError, OutputError
 from osediff_video.job.folder import job_folder
 from osediff_video.media.probe import probe
-from osediff_video.workflow.on_done import command_words, run_on_done
-from osediff_video.workflow.watch import arrived, check_watched, complete_files, is_written_to
+from osediff_video.workflow.batch.on_done import command_words, run_on_done
+from osediff_video.workflow.batch.watch import arrived, check_watched, complete_files, is_written_to
 from tests.commands.test_cli import run
 from tests.support.media_files import sample_image, write_video
 

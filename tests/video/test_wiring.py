@@ -10,7 +10,7 @@ import torch
 
 from image_core.color import ColorStats
 from image_core.errors import OutputError
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.storage.sealed import read_sealed, write_sealed
 from image_core.upscalers.interface import Request
 from osediff_video.flow.matching import match_frames, smooth_planes
@@ -20,12 +20,13 @@ from osediff_video.job.identity import identify, is_unchanged
 from osediff_video.job.manifest import UNDECISIVE, Manifest, build_manifest
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.migrations.settings import OPTIONS_IN_0_2_0
-from osediff_video.options import Order, VideoOptions
-from osediff_video.plan import plan_video
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
 from osediff_video.shots.prompts import ScenePrompts, ShotPrompt
 from osediff_video.shots.scenes import Scenes
 from osediff_video.shots.shot_list import ShotSettings
-from osediff_video.stages.blend import Blend
+from osediff_video.stages.temporal.blend import Blend
 from osediff_video.types import Frame
 from tests.support.media_files import copy, info, sample_image, write_video
 from tests.support.plain_resize import PlainResize

@@ -13,9 +13,9 @@ from image_core.device.gate import Gate
 from image_core.device.workers import WorkerLayout, Workers, layout_for
 from image_core.errors import NotFiniteError
 from osediff_video import VideoOptions, load_upscaler, upscale_frames
-from osediff_video.encoding import Encoding
 from osediff_video.job.folder import job_folder
-from osediff_video.run import upscale_video
+from osediff_video.options.encoding import Encoding
+from osediff_video.run.video import upscale_video
 from tests.image_core.test_upscale import Greedy
 from tests.support.media_files import copy, packets, read, write_video
 from tests.support.tiny_lite import random_generator, sample_images, upscaler

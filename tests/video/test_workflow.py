@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from image_core.errors import OseDiffError, OutputError
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.lanczos import Lanczos
 from osediff_video import (
     Encoding,
@@ -24,7 +24,7 @@ from osediff_video import (
 from osediff_video.images.image_file import ImageFile, read_image, write_image
 from osediff_video.job.folder import job_folder
 from osediff_video.media.probe import probe as probe_video
-from osediff_video.run import upscale_planned
+from osediff_video.run.video import upscale_planned
 from tests.support.media_files import FAST, read, read_times, sample_image, write_video
 from tests.support.plain_resize import PlainResize
 
@@ -45,7 +45,7 @@ def stop_after(frames):
 
 
 def test_a_preview_shows_the_same_frames_before_and_after(video, tmp_path, monkeypatch):
-    monkeypatch.setattr("osediff_video.workflow.sample.MOST_STARTUP", 0)
+    monkeypatch.setattr("osediff_video.workflow.preview.sample.MOST_STARTUP", 0)
     steady = VideoOptions(fuse=True)  # which the plain half is not
     model = Lanczos(UpscaleOptions(1.5))
     shown = preview(video, tmp_path, model=model, at_s=Fraction(1), seconds=0.4, video=steady, encoding=FAST)
@@ -62,7 +62,7 @@ def test_a_preview_shows_the_same_frames_before_and_after(video, tmp_path, monke
 
 
 def test_the_whole_that_a_preview_estimates_is_what_is_selected(video, tmp_path, monkeypatch):
-    monkeypatch.setattr("osediff_video.workflow.sample.MOST_STARTUP", 0)
+    monkeypatch.setattr("osediff_video.workflow.preview.sample.MOST_STARTUP", 0)
     half = VideoOptions(start_s=Fraction(0), end_s=Fraction(12, 10))
     shown = preview(video, tmp_path, model=PlainResize(), seconds=0.2, video=half, encoding=FAST)
     assert shown.whole_s == pytest.approx(shown.elapsed_s / shown.frames * 30, rel=0.05)
@@ -76,7 +76,7 @@ def test_a_preview_counts_the_start_once_up_to_a_quarter_of_its_time(video, tmp_
 
         return replace(upscale_planned(plan, upscaler, progress=report, planned=planned), elapsed_s=first_s + 9)
 
-    monkeypatch.setattr("osediff_video.workflow.sample.upscale_planned", upscale_timed)
+    monkeypatch.setattr("osediff_video.workflow.preview.sample.upscale_planned", upscale_timed)
     shown = preview(video, tmp_path, model=PlainResize(), at_s=1, seconds=0.4, encoding=FAST)
     assert shown.whole_s == pytest.approx(whole_s)
 

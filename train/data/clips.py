@@ -27,8 +27,8 @@ from osediff_video.media.color import ColorConverter
 from osediff_video.media.container import open_container, readable_packets, reason, refuse_missing, video_stream
 from osediff_video.media.probe import UPRIGHT, VideoInfo, probe
 from osediff_video.media.reading.fields import TALLEST_SD
-from osediff_video.options import VideoOptions
-from osediff_video.quoting import quote_argument
+from osediff_video.options.quoting import quote_argument
+from osediff_video.options.video import VideoOptions
 from osediff_video.sources.interlacing import choose_deinterlacer
 
 T = TypeVar("T")

@@ -8,8 +8,8 @@ from typing import NamedTuple
 
 from image_core.errors import RecipeError
 from image_core.storage.text import read_text
-from osediff_video.litter import is_litter
-from osediff_video.suffixes import IMAGES, VIDEOS, unreadable
+from osediff_video.files.suffixes import IMAGES, VIDEOS, unreadable
+from osediff_video.files.system_files import is_litter
 from train.settings.data import DataConfig
 
 RUN_SUFFIX = ".training"

@@ -11,7 +11,7 @@ from transformers import CLIPTextConfig, CLIPTextModel
 from transformers.utils import logging
 
 from image_core.errors import OutputError
-from image_core.models.base import WEIGHTS
+from image_core.models.importers.base import WEIGHTS
 from image_core.storage.files import replacing
 from image_core.storage.permissions import inherit_permissions, staging_folder
 from train.networks.miniature import TEXT_WIDTH, build_unet, build_vae

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from image_core.bundle import read_bundle, save_config
 from image_core.errors import OseDiffError, OutputError
-from image_core.models.official import import_official
+from image_core.models.importers.osediff import import_official
 from image_core.storage.permissions import staging_folder
 from train.demo.drawings import TAGS
 from train.export import export_run

@@ -8,10 +8,10 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.storage.files import replacing
 from osediff_video.api import load_upscaler, upscale_frames
-from osediff_video.options import VideoOptions
+from osediff_video.options.video import VideoOptions
 from train.demo.drawings import COUNT, TAGS, draw
 
 Frames = NDArray[np.uint8]  # (T, H, W, 3) RGB

@@ -9,12 +9,12 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from image_core.arguments import AnyPath, check_arguments
 from image_core.bundle import Bundle, BundleConfig, read_bundle, save_config
-from image_core.callbacks import passing_errors
 from image_core.device.choice import choose_device_name
 from image_core.errors import RecipeError
 from image_core.kinds import STABLE_DIFFUSION
+from image_core.options.arguments import AnyPath, check_arguments
+from image_core.reporting.callbacks import passing_errors
 from image_core.storage.permissions import staging_folder
 from osediff_video.job.awake import staying_awake
 from train.data.files import RUN_SUFFIX

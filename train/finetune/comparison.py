@@ -10,8 +10,8 @@ import torch
 
 from image_core.errors import CheckpointError
 from image_core.images import ImageArray, get_white, resize_bicubic, to_tensor
-from image_core.options import UpscaleOptions
-from image_core.perceptual import Perceptual
+from image_core.networks.perceptual import Perceptual
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
 from osediff_video.api import upscale_frames, upscale_image
 from osediff_video.images.image_file import ImageFile, write_image

@@ -9,7 +9,7 @@ import numpy as np
 
 from image_core.errors import RecipeError
 from image_core.images import ImageArray
-from osediff_video.suffixes import is_image, is_video, unreadable
+from osediff_video.files.suffixes import is_image, is_video, unreadable
 from train.data.files import list_visible
 from train.data.reader import UnusableFileError
 from train.data.tuning.excerpts import read_excerpt

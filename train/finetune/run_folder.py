@@ -7,9 +7,9 @@ from typing import Any, NamedTuple
 
 from image_core.bundle import Bundle, read_bundle
 from image_core.errors import OseDiffError, OutputError
-from image_core.migrations.jobs import replaced_digests
 from image_core.models.identity import weights_digest
 from image_core.storage.files import write_whole
+from osediff_video.migrations.weights import replaced_digests
 from train.data.files import list_visible
 from train.export import check_new_export
 from train.state import BEST, find_checkpoint, read_run

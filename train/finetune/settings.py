@@ -9,15 +9,15 @@ import numpy as np
 
 from image_core.bundle import Bundle
 from image_core.bundle.description import BASE_CONV_IN
-from image_core.compact.photo_estimator import estimate_image_damage
-from image_core.controls import LEAST_DENOISE, Controls, round_controls
 from image_core.device.choice import has_native_bf16
 from image_core.errors import CheckpointError, RecipeError
 from image_core.kinds import CASCADE, STABLE_DIFFUSION
-from image_core.models.base_formats import extract_base
 from image_core.models.catalogue import find_model, resolve_tier
+from image_core.models.importers.base_formats import extract_base
+from image_core.models.importers.osediff_layout import OfficialWeights, write_official
 from image_core.models.load_generator import read_lora
-from image_core.models.official_layout import OfficialWeights, write_official
+from image_core.networks.compact.photo_estimator import estimate_image_damage
+from image_core.options.controls import LEAST_DENOISE, Controls, round_controls
 from image_core.storage.tensors import TensorFile
 from train.finetune.material import Survey, choose_holdout
 from train.losses.shift_tolerant import weights_path

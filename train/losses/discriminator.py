@@ -13,7 +13,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 from torch.nn.utils.parametrizations import spectral_norm
 
-from image_core.compact.rgb import TO_YUV
+from image_core.networks.compact.rgb import TO_YUV
 from train.losses.contours import blurred
 
 PATCH_PX = 2

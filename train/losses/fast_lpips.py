@@ -4,7 +4,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from image_core.perceptual import Perceptual
+from image_core.networks.perceptual import Perceptual
 from train.losses.shift_tolerant import BlurPool
 from train.networks.on_kernel import on_kernel
 

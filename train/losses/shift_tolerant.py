@@ -18,7 +18,7 @@ from torch.nn import functional as F
 
 from image_core.device.installation import import_complaint
 from image_core.errors import CheckpointError
-from image_core.perceptual import Perceptual
+from image_core.networks.perceptual import Perceptual
 from image_core.storage.tensors import read_checkpoint
 
 Network = Literal["vgg", "alex"]

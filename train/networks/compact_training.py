@@ -5,10 +5,10 @@ from typing import Any
 import torch
 from torch import Tensor, nn
 
-from image_core.compact.network import CoarseLevel, CompactNetwork, Layer
-from image_core.compact.shape import CONTROL_WIDTH, CompactShape
-from image_core.controls import Controls
 from image_core.errors import RecipeError
+from image_core.networks.compact.network import CoarseLevel, CompactNetwork, Layer
+from image_core.networks.compact.shape import CONTROL_WIDTH, CompactShape
+from image_core.options.controls import Controls
 
 
 class ControlNetwork(nn.Module):

@@ -1,8 +1,8 @@
-"""Define the trainable form of the networks in image_core/local_strength/detectors.py."""
+"""Define the trainable form of the networks in image_core/networks/local_strength/detectors.py."""
 
 from torch import Tensor, nn
 
-from image_core.local_strength.detectors import WIDTH, Detector
+from image_core.networks.local_strength.detectors import WIDTH, Detector
 
 
 class DetectorNetwork(nn.Module):

@@ -8,12 +8,12 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from image_core.compact.step import warp
 from image_core.kernel.binding import ALL_TO_PRODUCTS
 from image_core.kernel.choice import has_int16
 from image_core.kernel.layers import fits, pixel_by_pixel
 from image_core.kernel.library import Library, new_image
 from image_core.kernel.usable import kernel
+from image_core.networks.compact.step import warp
 
 TO_PRODUCTS = torch.from_numpy(ALL_TO_PRODUCTS).float()
 

@@ -5,9 +5,9 @@ from dataclasses import asdict
 import torch
 from torch import Tensor
 
-from image_core.compact.shape import CompactShape
-from image_core.compact.weights import CompactWeights
 from image_core.errors import RecipeError
+from image_core.networks.compact.shape import CompactShape
+from image_core.networks.compact.weights import CompactWeights
 
 
 def prune_network(large: CompactWeights, shape: CompactShape) -> CompactWeights:

@@ -2,8 +2,8 @@
 
 from dataclasses import dataclass, field
 
-from image_core.controls import Controls
 from image_core.errors import RecipeError
+from image_core.options.controls import Controls
 
 
 @dataclass(frozen=True)

@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from dataclasses import astuple, dataclass, field, fields
 from typing import Literal
 
-from image_core.compact.shape import CompactShape
 from image_core.errors import RecipeError
+from image_core.networks.compact.shape import CompactShape
 from train.settings.data import DataConfig, ShotsConfig
 from train.settings.loop import LoopConfig
 from train.settings.losses import LossConfig, VsdConfig

@@ -18,11 +18,11 @@ from numpy.typing import NDArray
 from safetensors.torch import save
 from torch import Tensor, nn
 
-from image_core.compact.estimator import CONVOLUTIONS, FLOOR, HEADS, LINEAR, WEIGHTS
-from image_core.compact.patches import cut_patches
-from image_core.compact.weights import read_arrays, with_biases
-from image_core.controls import Controls
 from image_core.errors import OseDiffError
+from image_core.networks.compact.estimator import CONVOLUTIONS, FLOOR, HEADS, LINEAR, WEIGHTS
+from image_core.networks.compact.patches import cut_patches
+from image_core.networks.compact.weights import read_arrays, with_biases
+from image_core.options.controls import Controls
 from image_core.storage.files import replacing
 from train.data.shots.compression import Yuv420
 from train.data.shots.pool import ShotPool

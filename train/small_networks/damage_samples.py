@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 from numpy.random import Generator
 
-from image_core.controls import Controls
+from image_core.options.controls import Controls
 from train.data.shots import damage, fragile, scenes
 from train.data.shots.compression import Yuv420, draw_generation, pick
 from train.data.shots.damage import Signal

@@ -4,7 +4,7 @@ python -P -m train.small_networks.deinterlacer CLIPS PHOTOS RUN [--shots 2000] [
 
 Samples are made from the videos in CLIPS and the images in PHOTOS, and kept in the folder RUN, 3 MB a shot. The command
 resumes where it stopped. RUN/luma.safetensors and RUN/chroma.safetensors are the best checkpoints on held-out shots;
-they replace the files in osediff_video/fields. Prints a JSON line at each checkpoint.
+they replace the files in osediff_video/media/interlace/learned. Prints a JSON line at each checkpoint.
 """
 
 import argparse
@@ -21,13 +21,13 @@ import torch
 from safetensors.torch import save_file
 from torch import Tensor, nn
 
-from image_core.compact.network import CompactNetwork
 from image_core.device.own_process import keep_memory
 from image_core.errors import OseDiffError
+from image_core.networks.compact.network import CompactNetwork
 from image_core.storage.files import replacing
-from osediff_video.fields.alignment import Aligned
-from osediff_video.fields.features import TAPS, extract_features
-from osediff_video.fields.network import SHAPES
+from osediff_video.media.interlace.learned.alignment import Aligned
+from osediff_video.media.interlace.learned.features import TAPS, extract_features
+from osediff_video.media.interlace.learned.network import SHAPES
 from train.muon import Muon
 from train.networks.on_kernel import on_kernel
 from train.small_networks.field_samples import join_samples, load_samples

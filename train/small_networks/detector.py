@@ -11,7 +11,7 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from image_core.images import Values
-from image_core.local_strength.detectors import Detector
+from image_core.networks.local_strength.detectors import Detector
 from train.networks.detector import DetectorNetwork
 from train.small_networks.print_pages import EITHER, YES, Bytes
 

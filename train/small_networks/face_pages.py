@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 from numpy.random import Generator
 
-from image_core.local_strength.detectors import CELL_PX
+from image_core.networks.local_strength.detectors import CELL_PX
 from osediff_video.flow.warp import get_positions
 from train.small_networks.backgrounds import Values, draw_scene, in_levels
 from train.small_networks.print_pages import EITHER, FINER, NO, PAGE_PX, SIDE_PX, YES, Bytes, damage_page, draw_ground

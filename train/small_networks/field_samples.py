@@ -11,9 +11,9 @@ from numpy.random import Generator
 from image_core.errors import RecipeError
 from image_core.kernel.binding import Floats
 from image_core.storage.files import replacing
-from osediff_video.fields.alignment import Aligned, align_fields, estimate_motion, list_neighbours
 from osediff_video.flow.estimate import halve_luma
 from osediff_video.media.interlace.frames import Interpolator
+from osediff_video.media.interlace.learned.alignment import Aligned, align_fields, estimate_motion, list_neighbours
 from train.data.shots.compression import pick
 from train.data.shots.footage import Frames, draw_footage, draw_weights
 from train.data.shots.scenes import FRAMES

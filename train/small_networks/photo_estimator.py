@@ -2,8 +2,9 @@
 
 python -P -m train.small_networks.photo_estimator IMAGES OUT.safetensors
 
-The result takes the place of image_core/compact/photo_estimator.safetensors. That file had a run with the defaults,
-in which faint ringing counted as noise too, and was continued with --samples 6000 --steps 2000 --seed 1.
+The result takes the place of image_core/networks/compact/photo_estimator.safetensors. That file had a run with the
+defaults, in which faint ringing counted as noise too, and was continued with
+--samples 6000 --steps 2000 --seed 1.
 """
 
 import argparse
@@ -17,12 +18,12 @@ import torch
 from numpy.random import Generator
 from torch import Tensor
 
-from image_core.compact.doubler import Floats
-from image_core.compact.estimator import image_planes
-from image_core.compact.patches import PATCH_PX, patch_features
-from image_core.compact.weights import ESTIMATOR_FILE
-from image_core.controls import Controls
 from image_core.errors import OseDiffError, RecipeError
+from image_core.networks.compact.doubler import Floats
+from image_core.networks.compact.estimator import image_planes
+from image_core.networks.compact.patches import PATCH_PX, patch_features
+from image_core.networks.compact.weights import ESTIMATOR_FILE
+from image_core.options.controls import Controls
 from image_core.storage.files import replacing
 from train.data.files import list_images
 from train.data.reader import read_training_image

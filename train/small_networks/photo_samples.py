@@ -8,7 +8,7 @@ import numpy as np
 from numpy.random import Generator
 from numpy.typing import NDArray
 
-from image_core.controls import Controls
+from image_core.options.controls import Controls
 from train.data.damage import jpeg
 from train.data.drawings import drawing
 from train.data.shots import damage

@@ -10,7 +10,7 @@ from numpy.random import Generator
 from numpy.typing import NDArray
 from PIL import Image, ImageDraw, ImageFont
 
-from image_core.local_strength.detectors import CELL_PX
+from image_core.networks.local_strength.detectors import CELL_PX
 from train.data.contours import lattice, paint, patch, stripes
 from train.data.damage import jpeg
 from train.data.drawings import add_curve, add_shape, draw_colour

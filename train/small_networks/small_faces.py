@@ -5,7 +5,7 @@ python -P -m train.small_networks.small_faces IMAGES FACES.csv OUT.safetensors [
 FACES.csv has the columns file, x, y and width: the middle of each face in an image of that name and how wide it is, in
 pixels. Images that it does not name show what is no face. faces.csv beside this file lists the 86 faces that the
 bundled weights learnt from, model-labelled: by MediaPipe's BlazeFace, without its false alarms.
-The result takes the place of image_core/local_strength/small_faces.safetensors.
+The result takes the place of image_core/networks/local_strength/small_faces.safetensors.
 """
 
 import sys
@@ -17,7 +17,7 @@ import torch
 from torch import Tensor
 
 from image_core.errors import OseDiffError, RecipeError
-from image_core.local_strength.detectors import CELL_PX, FACES, extract_face_features
+from image_core.networks.local_strength.detectors import CELL_PX, FACES, extract_face_features
 from image_core.storage.files import replacing
 from train.data.files import list_images
 from train.data.reader import read_training_image

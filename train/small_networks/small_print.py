@@ -4,7 +4,7 @@ python -P -m train.small_networks.small_print IMAGES FONTS OUT.safetensors [--pa
 
 Words are written on paper and on the images, in every TrueType and OpenType font below the folder FONTS. The bundled
 weights used Caladea, Carlito, Comic Neue, DejaVu, Liberation and Open Sans.
-The result takes the place of image_core/local_strength/small_print.safetensors.
+The result takes the place of image_core/networks/local_strength/small_print.safetensors.
 """
 
 import sys
@@ -14,7 +14,7 @@ import numpy as np
 from torch import Tensor
 
 from image_core.errors import OseDiffError
-from image_core.local_strength.detectors import TEXT, extract_features
+from image_core.networks.local_strength.detectors import TEXT, extract_features
 from image_core.storage.files import replacing
 from train.data.files import list_files, list_images
 from train.small_networks.detector import extract_batch, learn, read_arguments

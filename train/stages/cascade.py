@@ -7,9 +7,9 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder
-from image_core.compact.rgb import TO_YUV
 from image_core.generator import Generator
-from image_core.perceptual import Perceptual
+from image_core.networks.compact.rgb import TO_YUV
+from image_core.networks.perceptual import Perceptual
 from image_core.step import Conditioning
 from train.batch import Batch
 from train.device import computes_bf16

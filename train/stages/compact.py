@@ -6,13 +6,13 @@ import torch
 from torch import Tensor, nn
 
 from image_core.bundle import COMPACT
-from image_core.compact.export import read_compact
-from image_core.compact.network import CompactNetwork
-from image_core.compact.shape import CompactShape
-from image_core.compact.step import bicubic, double, warp
-from image_core.compact.weights import RESTORATION, CompactWeights, read_weights
 from image_core.errors import RecipeError
 from image_core.models.catalogue import find_model
+from image_core.networks.compact.export import read_compact
+from image_core.networks.compact.network import CompactNetwork
+from image_core.networks.compact.shape import CompactShape
+from image_core.networks.compact.step import bicubic, double, warp
+from image_core.networks.compact.weights import RESTORATION, CompactWeights, read_weights
 from train.batch import Batch
 from train.data.shots.samples import unpack_controls, unpack_high, unpack_low, unpack_mask
 from train.losses.pixel import CHROMA_WEIGHT, error_on_flat, gain_db, log_magnitude, log_power

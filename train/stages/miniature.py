@@ -10,7 +10,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from image_core.generator import KLAutoencoder
-from image_core.models.base import check_base, load_vae, read_alpha_bars
+from image_core.models.importers.base import check_base, load_vae, read_alpha_bars
 from train.batch import Batch
 from train.item_random import ItemRandom
 from train.losses.vsd import add_noise

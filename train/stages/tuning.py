@@ -7,16 +7,16 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from image_core.bundle import Bundle
-from image_core.compact.network import CompactNetwork
-from image_core.compact.rgb import compose_rgb, convert_to_yuv
-from image_core.compact.step import warp
-from image_core.compact.weights import RESTORATION, CompactWeights, read_weights
-from image_core.controls import Controls
 from image_core.errors import RecipeError
 from image_core.generator import Generator
 from image_core.kinds import CASCADE, COMPACT
 from image_core.models.catalogue import find_model
 from image_core.models.load_generator import load_generator
+from image_core.networks.compact.network import CompactNetwork
+from image_core.networks.compact.rgb import compose_rgb, convert_to_yuv
+from image_core.networks.compact.step import warp
+from image_core.networks.compact.weights import RESTORATION, CompactWeights, read_weights
+from image_core.options.controls import Controls
 from image_core.step import Conditioning
 from train.batch import Batch
 from train.losses.pixel import log_power

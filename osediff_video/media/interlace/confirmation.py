@@ -29,7 +29,7 @@ from osediff_video.media.interlace.measures import (
     second_difference,
     weave,
 )
-from osediff_video.media.reading.luma import read_gray
+from osediff_video.media.luma import read_gray
 
 LOW_PASS = np.array([[0.25], [0.5], [0.25]], np.float32)
 MOST_TEETH = 16

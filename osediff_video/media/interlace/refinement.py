@@ -10,10 +10,10 @@ from typing import Any, NamedTuple
 from av.video.frame import VideoFrame
 from numpy.typing import NDArray
 
-from osediff_video.fields.alignment import list_neighbours
-from osediff_video.fields.network import FieldNetworks
 from osediff_video.media.color import is_rgb
 from osediff_video.media.interlace.frames import Interpolator, buffer_arguments, chain, woven
+from osediff_video.media.interlace.learned.alignment import list_neighbours
+from osediff_video.media.interlace.learned.network import FieldNetworks
 from osediff_video.media.yuv import samples
 from osediff_video.types import Frame
 

@@ -9,7 +9,7 @@ from osediff_video.media.interlace.confirmation import StrictEvidence
 from osediff_video.media.interlace.evidence import Evidence
 from osediff_video.media.interlace.frames import Interpolator, patch, woven
 from osediff_video.media.interlace.refinement import Progressive, refine_field
-from osediff_video.media.reading.luma import LumaReader
+from osediff_video.media.luma import LumaReader
 
 Timed = tuple[VideoFrame, int | None]
 """A decoded frame and its presentation time."""

@@ -17,7 +17,7 @@ from av.video.reformatter import VideoReformatter
 from numpy.typing import NDArray
 
 from osediff_video.media.container import UnreadableError, open_container, readable_packets, video_stream
-from osediff_video.media.reading.luma import read_gray
+from osediff_video.media.luma import read_gray
 from osediff_video.types import Crop, VideoInfo
 
 Luma = NDArray[np.uint8]

@@ -24,7 +24,7 @@ from osediff_video.media.interlace.confirmation import StrictEvidence
 from osediff_video.media.interlace.evidence import Evidence
 from osediff_video.media.interlace.measures import is_scrolled
 from osediff_video.media.interlace.slow_film import find_slow_film
-from osediff_video.media.reading.luma import LumaReader
+from osediff_video.media.luma import LumaReader
 from osediff_video.types import VideoInfo
 
 Kind = Literal["video", "film", "shifted", "whole"]

@@ -8,8 +8,8 @@ from fractions import Fraction
 from av.packet import Packet
 
 from osediff_video.media.container import UnreadableError, open_container, readable_packets, ticks, video_stream
+from osediff_video.media.demuxing.timeline import BACK_S, FORWARD_S, LONGEST_REORDERING, Timeline
 from osediff_video.media.reading.hidden_frames import is_shown, is_skipped_frame
-from osediff_video.media.reading.timeline import BACK_S, FORWARD_S, LONGEST_REORDERING, Timeline
 from osediff_video.types import VideoInfo
 
 

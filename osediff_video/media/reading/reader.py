@@ -25,15 +25,15 @@ from osediff_video.media.container import (
     video_stream,
 )
 from osediff_video.media.deinterlace import CONTEXT_FRAMES, Deinterlacer, without_combs
+from osediff_video.media.demuxing.timeline import Presentation, Shown, Timeline
+from osediff_video.media.file_end import FileEnd
 from osediff_video.media.interlace.refinement import Progressive
 from osediff_video.media.interlace.stretch import Timed, TimedProgressive
 from osediff_video.media.probe import ALPHA_DECODER
 from osediff_video.media.reading.aspects import Aspects
-from osediff_video.media.reading.file_end import FileEnd
 from osediff_video.media.reading.frame_converter import FrameConverter
 from osediff_video.media.reading.hidden_frames import is_shown, is_skipped_frame
 from osediff_video.media.reading.skipped_blocks import SkippedBlocks
-from osediff_video.media.reading.timeline import Presentation, Shown, Timeline
 from osediff_video.types import Bookmark, Faults, Frame, Jump, VideoInfo, checksum_of, number_of
 
 MOST_DAMAGED_IN_A_ROW = 100

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from av.packet import Packet
 
-from osediff_video.media.reading.timeline import LONGEST_REORDERING
+from osediff_video.media.demuxing.timeline import LONGEST_REORDERING
 
 MOST_HEADER_BYTES = 256
 """Between the payloads of two blocks lie the headers of a block, a group and a cluster."""

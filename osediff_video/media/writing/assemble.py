@@ -15,12 +15,13 @@ from av.packet import Packet
 from av.video.stream import VideoStream
 
 from image_core.errors import MediaError, OutputError
+from osediff_video.files.suffixes import CONTAINERS
 from osediff_video.images.record import with_sentence
 from osediff_video.media.container import KEEP_BYTES, ffmpeg_name, open_container, reason
 from osediff_video.media.cut import WHOLE, Cut
+from osediff_video.media.demuxing.timeline import LONGEST_REORDERING
 from osediff_video.media.file_metadata import MOVIES, read_file_metadata
 from osediff_video.media.payload import PayloadDigest, Payloads, numbered
-from osediff_video.media.reading.timeline import LONGEST_REORDERING
 from osediff_video.media.stream_plan import StreamPlan, name_for_apple
 from osediff_video.media.streams import OtherStreams
 from osediff_video.media.writing.constant_rate import state_rate
@@ -30,7 +31,6 @@ from osediff_video.media.writing.segment import Segment
 from osediff_video.media.writing.subtitle_files import SubtitleFile, extract_subtitles
 from osediff_video.metadata.movie import MovieMetadata
 from osediff_video.metadata.xmp_geometry import resize_xmp, set_orientation
-from osediff_video.suffixes import CONTAINERS
 from osediff_video.types import Jump
 
 LARGEST_TIMESCALE = 2**31 - 1

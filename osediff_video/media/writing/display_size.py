@@ -12,7 +12,7 @@ from pathlib import Path
 
 from av.video.stream import VideoStream
 
-from osediff_video.media.reading.track_header import SEGMENT, TRACK, TRACKS, VIDEO, Element, child, elements
+from osediff_video.media.demuxing.track_header import SEGMENT, TRACK, TRACKS, VIDEO, Element, child, elements
 
 NAME, CRC, VOID, PIXEL_HEIGHT = 0x536E, 0xBF, 0xEC, 0xBA
 DISPLAY_WIDTH, DISPLAY_HEIGHT, DISPLAY_UNIT = 0x54B0, 0x54BA, 0x54B2

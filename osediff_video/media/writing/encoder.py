@@ -15,7 +15,7 @@ from av.video.stream import VideoStream
 
 from image_core.device.processor import default_threads, processor_features
 from image_core.errors import OutputError
-from osediff_video.encoding import Encoding
+from osediff_video.files.suffixes import FRAME_NAMES
 from osediff_video.images.conversion import Background, convert_picture, describe_colors
 from osediff_video.media.color import ColorConverter
 from osediff_video.media.writing.captions import caption_codec, with_captions
@@ -36,7 +36,7 @@ from osediff_video.media.writing.tags import (
 )
 from osediff_video.media.writing.tv_limits import plan_tv_limits
 from osediff_video.media.yuv import Repacker, depth_of, has_alpha, on_grid, planar_format, sampling_of
-from osediff_video.suffixes import FRAME_NAMES
+from osediff_video.options.encoding import Encoding
 from osediff_video.types import ColorTags, Frame, Light, Remark, VideoInfo
 from osediff_video.types.color import BT709, PQ, RGB
 from osediff_video.types.planes import LEFT, TOP_LEFT

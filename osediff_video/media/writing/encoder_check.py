@@ -11,10 +11,10 @@ from humanize import naturalsize
 from image_core.device.free_memory import free_ram
 from image_core.device.processor import default_threads
 from image_core.errors import OutOfMemoryError, OutputError
-from osediff_video.encoding import HARDWARE, HARDWARE_CRF, WIDEST_H264, Encoding
 from osediff_video.media.writing.encoder import EXTENDED, EncoderPlan, add_video, plan_encoder
 from osediff_video.media.writing.encoder_log import refusing_ignored, words_of
 from osediff_video.media.writing.encoder_threads import estimate_encoder_bytes
+from osediff_video.options.encoding import HARDWARE, HARDWARE_CRF, WIDEST_H264, Encoding
 from osediff_video.types import VideoInfo
 
 LARGEST_SIDE = {"libx264": 16384, "libsvtav1": 16384, "libvpx-vp9": 65535, "prores_ks": 65535, "prores": 65535}

@@ -12,6 +12,7 @@ from av.video.frame import VideoFrame
 from image_core.device.free_memory import free_ram
 from image_core.device.processor import default_threads
 from image_core.errors import OutputError
+from osediff_video.files.suffixes import frame_name
 from osediff_video.images.encode import encode
 from osediff_video.images.image_file import ImageFile, pixels_of, wrap_frame, write_image
 from osediff_video.images.sampling import Sampling
@@ -21,7 +22,6 @@ from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.media.writing.reencode import PassProgress
 from osediff_video.media.writing.segment import Segment
 from osediff_video.prefetch import parallel_map
-from osediff_video.suffixes import frame_name
 from osediff_video.types import ImageArray, Plane
 
 COPIES_PER_THREAD = 8

@@ -12,7 +12,7 @@ from av.video.reformatter import VideoReformatter
 from av.video.stream import VideoStream
 
 from osediff_video.media.container import open_container, video_stream
-from osediff_video.media.reading.luma import read_gray
+from osediff_video.media.luma import read_gray
 from osediff_video.media.writing.segment import Segment
 
 HEVC_ARRAYS_AT, HEVC_PARAMETER_SETS = 22, (32, 33, 34)

@@ -3,10 +3,10 @@
 from pathlib import Path
 
 from image_core.errors import OutputError
-from osediff_video.encoding import Encoding
+from osediff_video.files.suffixes import FRAME_SUFFIXES
 from osediff_video.media.side_data import CAPTIONS, FRAME_METADATA, STEREO, STEREO_TAG, TIME_CODE
 from osediff_video.media.writing.captions import caption_codec
-from osediff_video.suffixes import FRAME_SUFFIXES
+from osediff_video.options.encoding import Encoding
 from osediff_video.types import VideoInfo
 
 DYNAMIC = ("Dolby Vision", "HDR10+", "HDR Vivid")

@@ -3,9 +3,9 @@
 from av.codec.codec import Codec, UnknownCodecError
 
 from image_core.errors import OutputError
-from osediff_video.encoding import Encoding
 from osediff_video.media.color import is_rgb
 from osediff_video.media.yuv import SAMPLING, depth_of, has_alpha, sampling_of
+from osediff_video.options.encoding import Encoding
 from osediff_video.types import Remark, VideoInfo
 from osediff_video.types.color import RGB
 

@@ -3,8 +3,8 @@
 import math
 from fractions import Fraction
 
-from osediff_video.encoding import WIDEST_H264, Encoding
 from osediff_video.media.writing.pixel_formats import is_delivery_codec, is_playable, needs_full_chroma
+from osediff_video.options.encoding import WIDEST_H264, Encoding
 
 H264_LEVELS = {"4.1": (8192, 245_760), "4.2": (8704, 522_240), "5.1": (36_864, 983_040), "5.2": (36_864, 2_073_600)}
 """The levels of HD and 4K players, with macroblocks per frame and per second (H.264, table A-1)."""

@@ -9,10 +9,10 @@ from pathlib import Path
 from humanize import naturalsize
 
 from image_core.errors import OutputError
+from osediff_video.files.suffixes import job_folder
+from osediff_video.files.target import find_existing
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.media.writing.encoder_check import TWO_PASSES
-from osediff_video.suffixes import job_folder
-from osediff_video.target import find_existing
 
 LEAST_BYTES_PER_PIXEL = 0.005
 """What even a still scene takes once encoded."""

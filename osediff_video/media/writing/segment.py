@@ -7,8 +7,8 @@ from typing import Any
 
 import av
 
-from image_core.controls import Controls
 from image_core.errors import OutputError
+from image_core.options.controls import Controls
 from image_core.storage.files import flush_to_disk, sha256
 from image_core.storage.reading import retry_read
 from image_core.storage.sealed import read_sealed, write_sealed

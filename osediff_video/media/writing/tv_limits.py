@@ -9,9 +9,9 @@ from contextlib import suppress
 from fractions import Fraction
 from typing import NamedTuple
 
-from osediff_video.encoding import Encoding, parse_bitrate
 from osediff_video.media.writing.pixel_formats import is_delivery_codec
 from osediff_video.media.writing.playback import count_blocks, find_h264_level
+from osediff_video.options.encoding import Encoding, parse_bitrate
 
 H264_MBIT = {2.0: 2, 2.1: 4, 2.2: 4, 3.0: 10, 3.1: 14, 3.2: 20, 4.0: 20, 4.1: 50, 4.2: 50}
 """The bitrates that every profile allows, by level (H.264, table A-1). Each buffer holds at least a second of it."""

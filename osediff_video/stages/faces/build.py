@@ -4,8 +4,8 @@ from functools import lru_cache
 from pathlib import Path
 
 from image_core.device.installation import require_torch
-from image_core.models.faces import find_face_models
-from image_core.options import UpscaleOptions
+from image_core.models.download.faces import find_face_models
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import Upscaler
 from osediff_video.shots.overrides import SceneOverrides
@@ -55,7 +55,7 @@ def load_restorer(name: str, device: str, _modified_ns: int) -> Restorer:
     path = Path(name)
     if path.is_file() and path.suffix.lower() != ".onnx":
         require_torch("--faces", "leave it out")
-        from image_core.community.face_network import read_face_network
+        from image_core.networks.community.face_network import read_face_network
 
         if network := read_face_network(path, device):
             return network

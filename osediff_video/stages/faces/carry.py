@@ -11,10 +11,10 @@ from image_core.images import ImageArray, Values
 from osediff_video.flow.matching import Match, Smoothed, match_frames, smooth_planes
 from osediff_video.flow.warp import resize_flow, warp
 from osediff_video.planes.yuv import resize_plane
-from osediff_video.stages.detail.anchors import LONGEST_INTERVAL, Between
-from osediff_video.stages.detail.carry import cross_fade
 from osediff_video.stages.faces.alignment import RESTORER_PX, Face, crop_face
 from osediff_video.stages.faces.detail import COARSE_PX, extract_face_detail, make_oval
+from osediff_video.stages.temporal.carry import cross_fade
+from osediff_video.stages.upscale.anchors import LONGEST_INTERVAL, Between
 
 Restorer = Callable[[ImageArray], ImageArray]
 """Takes and returns an aligned face: 8-bit RGB, (512, 512, 3)."""

@@ -6,12 +6,12 @@ from dataclasses import dataclass, field, replace
 from image_core.images import ImageArray, Values, to_eight_bit
 from osediff_video.flow.matching import match_frames
 from osediff_video.stage import Stage
-from osediff_video.stages.detail.anchors import LONGEST_INTERVAL
 from osediff_video.stages.faces.alignment import Face, add_details
 from osediff_video.stages.faces.carry import Restorer, Sighting, blend_detail, list_details
 from osediff_video.stages.faces.suitability import weigh_faces
 from osediff_video.stages.faces.tracking import FADE_FRAMES, Tracked, link_faces, smooth_tracks
 from osediff_video.stages.per_scene import take_scene
+from osediff_video.stages.upscale.anchors import LONGEST_INTERVAL
 from osediff_video.types import Frame
 
 

@@ -7,7 +7,7 @@ from functools import partial
 import numpy as np
 
 from osediff_video.images.edges import extend_colors
-from osediff_video.options import VideoOptions
+from osediff_video.options.video import VideoOptions
 from osediff_video.planes.yuv import Floats, add_changes, read_yuv
 from osediff_video.stage import Stage
 from osediff_video.stages.guard.residual import MEAN_FRAMES, FaintPoints, Residual

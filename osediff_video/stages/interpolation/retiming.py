@@ -5,8 +5,8 @@ import math
 from dataclasses import dataclass, replace
 from fractions import Fraction
 
-from osediff_video.options import VideoOptions
-from osediff_video.parsing import MOST_RATE, exact_rate
+from osediff_video.options.parsing import MOST_RATE, exact_rate
+from osediff_video.options.video import VideoOptions
 from osediff_video.stage import Format
 from osediff_video.types import Frame, Source
 

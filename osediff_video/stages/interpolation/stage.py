@@ -12,7 +12,7 @@ from operator import call
 from osediff_video.flow.estimate import count_flow_threads
 from osediff_video.media.writing.captions import spread_captions
 from osediff_video.media.writing.levels import strip_frame
-from osediff_video.options import VideoOptions
+from osediff_video.options.video import VideoOptions
 from osediff_video.prefetch import parallel_map
 from osediff_video.sources.loop import Return
 from osediff_video.stage import Format, Stage

@@ -12,7 +12,7 @@ from typing import NamedTuple, TypeVar
 import cv2
 import numpy as np
 
-from osediff_video.options import VideoOptions
+from osediff_video.options.video import VideoOptions
 from osediff_video.shots.edits import MOST_REACH, Edit, find_edits
 from osediff_video.sources.loop import Return
 from osediff_video.stage import Stage

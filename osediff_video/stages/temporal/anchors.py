@@ -8,9 +8,9 @@ import numpy as np
 
 from image_core.images import Values
 from osediff_video.flow.warp import warp
-from osediff_video.stages.detail.anchors import Anchors, Between, mark_anchor
-from osediff_video.stages.detail.groups import Drawing
 from osediff_video.stages.temporal.links import ERROR_PX, NOISE_PX, Link, Links, smooth
+from osediff_video.stages.upscale.anchors import Anchors, Between, mark_anchor
+from osediff_video.stages.upscale.groups import Drawing
 from osediff_video.types import Frame
 
 MAX_ERROR = 24

@@ -13,9 +13,9 @@ from image_core.kernel.resampling import blur, read_area_mean, stretch
 from image_core.upscalers.arrays import restore_tones
 from osediff_video.planes.picture import Picture, get_unit, locate_plane
 from osediff_video.shots.overrides import SceneOverrides
-from osediff_video.stages.detail.anchors import Between
 from osediff_video.stages.temporal.contrast import measure_energy, restore_contrast
 from osediff_video.stages.temporal.links import Links
+from osediff_video.stages.upscale.anchors import Between
 from osediff_video.types import Frame
 from osediff_video.types.frame import Pixels
 

@@ -11,11 +11,11 @@ from osediff_video.flow.estimate import count_flow_threads
 from osediff_video.prefetch import map_ahead, parallel_map
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Stage
-from osediff_video.stages.detail.anchors import LONGEST_INTERVAL, Between
-from osediff_video.stages.detail.groups import Drawing, group_frames, split_drawings
 from osediff_video.stages.temporal.averaging import Sweeps, average_planes, plan_sweeps
 from osediff_video.stages.temporal.detail import SplitResult, finish_frame
 from osediff_video.stages.temporal.links import Links
+from osediff_video.stages.upscale.anchors import LONGEST_INTERVAL, Between
+from osediff_video.stages.upscale.groups import Drawing, group_frames, split_drawings
 from osediff_video.types import Frame
 from osediff_video.types.frame import Pixels
 

@@ -12,9 +12,9 @@ from osediff_video.flow.matching import Match
 from osediff_video.flow.warp import resize_flow, warp
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Stage
-from osediff_video.stages.detail.stage import attach_result
 from osediff_video.stages.motion import get_match, get_movement
 from osediff_video.stages.temporal.links import Links
+from osediff_video.stages.upscale.stage import attach_result
 from osediff_video.types import Frame
 
 

@@ -11,23 +11,23 @@ from typing import NamedTuple
 
 import numpy as np
 
-from image_core.controls import Controls, is_automatic
 from image_core.device.processor import default_threads
 from image_core.errors import MediaError
 from image_core.images import factor_between, scaled_size
+from image_core.options.controls import Controls, is_automatic
 from image_core.upscalers.clips import Clip, ClipUpscaler
 from image_core.upscalers.interface import Size, Upscaler
 from image_core.upscalers.restored import RestoredUpscaler, get_first_stage
+from osediff_video.files.suffixes import PIPE
 from osediff_video.job.resume import predict_workload
 from osediff_video.media.reading.glimpse import glimpse
 from osediff_video.media.reading.reader import VideoSource
-from osediff_video.plan import VideoPlan
-from osediff_video.processes.layout import SERIAL, estimate_speedup
-from osediff_video.runner import damage
+from osediff_video.pipeline import damage
+from osediff_video.planning.plan import VideoPlan
+from osediff_video.run.processes.layout import SERIAL, estimate_speedup
 from osediff_video.shots.overrides import choose_detail_every
 from osediff_video.stages.clips import plan_grid
 from osediff_video.stages.deinterlace import uses_network
-from osediff_video.suffixes import PIPE
 
 TRIAL_PX = 192
 LARGE_TRIAL_PX = 256  # of the output, for a generative model on a CPU, which would take minutes for the usual trial

@@ -5,12 +5,14 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
-from image_core.activity import Activity, announce, doing, get_activity
 from image_core.errors import ImageError
 from image_core.images import ImageArray, factor_between
-from image_core.options import Draws
+from image_core.options.upscale import Draws
+from image_core.reporting.activity import Activity, announce, doing, get_activity
 from image_core.upscalers.interface import Request, Upscaler
 from osediff_video.api.image import make_image_file
+from osediff_video.files.placing import put_in_place
+from osediff_video.files.target import check_replaceable
 from osediff_video.images import image_file
 from osediff_video.images.restore import check_nothing_is_lost, check_size_fits
 from osediff_video.job.awake import staying_awake
@@ -18,10 +20,8 @@ from osediff_video.job.finalize import copy_date
 from osediff_video.job.identity import stamp_of
 from osediff_video.job.place_image import writing_beside
 from osediff_video.job.stopwatch import Stopwatch
-from osediff_video.output_format import output_size
-from osediff_video.placing import put_in_place
-from osediff_video.progress import QUICK_IMAGE_S, Progress
-from osediff_video.target import check_replaceable
+from osediff_video.planning.output_format import output_size
+from osediff_video.types.progress import QUICK_IMAGE_S, Progress
 from osediff_video.workflow.batch.estimate import estimate_image_bytes
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache

@@ -5,9 +5,9 @@ from typing import TYPE_CHECKING
 from osediff_video.workflow.batch.task import Outcome, Task
 
 if TYPE_CHECKING:
-    from osediff_video.run import Progress
-    from osediff_video.workflow.hours import Hours
-    from osediff_video.workflow.restore.item import RestoreItem, RestoreResult
+    from osediff_video.types.progress import Progress
+    from osediff_video.workflow.batch.hours import Hours
+    from osediff_video.workflow.batch.restore_item import RestoreItem, RestoreResult
 
 
 class Listener:

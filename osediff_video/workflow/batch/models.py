@@ -7,11 +7,11 @@ from pathlib import Path
 from typing import Any
 
 import osediff_video.api.loading
-from image_core.arguments import check_arguments
-from image_core.controls import Controls
 from image_core.errors import OseDiffError
 from image_core.models.catalogue import models_folder
-from image_core.options import Engine, Precision, UpscaleOptions
+from image_core.options.arguments import check_arguments
+from image_core.options.controls import Controls
+from image_core.options.upscale import Engine, Precision, UpscaleOptions
 from image_core.upscalers.interface import Upscaler
 from osediff_video.chain import list_image_stages
 from osediff_video.stages.faces.build import LIKENESS_NOTE

@@ -4,11 +4,11 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from osediff_video.files.suffixes import HEIC_IMAGES
+from osediff_video.files.target import check_image_target, check_parent
 from osediff_video.images.image_file import read_image
 from osediff_video.job.begin import check_order
 from osediff_video.sources.frame_headers import read_header
-from osediff_video.suffixes import HEIC_IMAGES
-from osediff_video.target import check_image_target, check_parent
 from osediff_video.types import Source
 from osediff_video.workflow.batch.task import Task
 

@@ -6,13 +6,13 @@ from pathlib import Path
 from typing import NamedTuple
 
 from image_core.upscalers.interface import Upscaler
+from osediff_video.files.suffixes import PIPE
+from osediff_video.files.target import name_edited
 from osediff_video.job.edits import Origin, keep_edits, must_keep, recognise_image, recognise_video
 from osediff_video.job.finished import UNKNOWN_SETTINGS
 from osediff_video.job.made_images import ANY_SETTINGS, find_made_image, record_image
-from osediff_video.suffixes import PIPE
-from osediff_video.target import name_edited
+from osediff_video.workflow.batch.image_settings import settings_of
 from osediff_video.workflow.batch.task import MADE_EARLIER, Outcome, State, Task
-from osediff_video.workflow.image_settings import settings_of
 
 
 class Earlier(NamedTuple):

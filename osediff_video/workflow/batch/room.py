@@ -9,9 +9,9 @@ import psutil
 from humanize import naturalsize
 
 from image_core.errors import OutputError
+from osediff_video.files.target import find_existing
 from osediff_video.media.writing.room import LEAST_BYTES_PER_PIXEL
-from osediff_video.plan import VideoPlan
-from osediff_video.target import find_existing
+from osediff_video.planning.plan import VideoPlan
 from osediff_video.workflow.batch.estimate import estimate_video_bytes
 
 FAT = ("vfat", "msdos", "msdosfs", "fat", "fat16", "fat32")

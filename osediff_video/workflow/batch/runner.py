@@ -8,25 +8,25 @@ from functools import partial
 
 from av import FFmpegError
 
-from image_core.activity import doing
-from image_core.arguments import check_arguments
-from image_core.callbacks import passing_errors
 from image_core.errors import OseDiffError, OutputError
+from image_core.options.arguments import check_arguments
+from image_core.reporting.activity import doing
+from image_core.reporting.callbacks import passing_errors
 from image_core.upscalers.interface import Upscaler
+from osediff_video.files.target import TargetExistsError, create_folder
 from osediff_video.job.awake import staying_awake
-from osediff_video.parsing import parse_size
-from osediff_video.target import TargetExistsError, create_folder
+from osediff_video.options.parsing import parse_size
+from osediff_video.workflow.batch.hours import TimeIsUpError, parse_hours
 from osediff_video.workflow.batch.images import ImageWork
+from osediff_video.workflow.batch.library import look
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
+from osediff_video.workflow.batch.on_done import run_on_done
 from osediff_video.workflow.batch.planning import Opened, check_task
 from osediff_video.workflow.batch.records import Records, UserRecords, describe_replacement
 from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
 from osediff_video.workflow.batch.verdicts import Verdicts
 from osediff_video.workflow.batch.videos import VideoWork
-from osediff_video.workflow.hours import TimeIsUpError, parse_hours
-from osediff_video.workflow.library import look
-from osediff_video.workflow.on_done import run_on_done
 
 FILE_ERRORS = OseDiffError, OSError, MemoryError, FFmpegError
 """What one file can cause, without consequence for the others."""

@@ -4,16 +4,17 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, Literal
 
-from image_core.arguments import check_argument
-from image_core.options import AsPublished, Draws, UpscaleOptions
-from osediff_video.encoding import Encoding
-from osediff_video.options import Order, VideoOptions
-from osediff_video.suffixes import split_pattern
+from image_core.options.arguments import check_argument
+from image_core.options.upscale import AsPublished, Draws, UpscaleOptions
+from osediff_video.files.suffixes import split_pattern
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.order import Order
 
 if TYPE_CHECKING:
     from image_core.upscalers.interface import Upscaler
-    from osediff_video.plan import VideoPlan
-    from osediff_video.run import Result
+    from osediff_video.planning.plan import VideoPlan
+    from osediff_video.run.video import Result
 
 State = Literal["planned", "done", "finished", "skipped", "failed"]
 MADE_NOW: Final = "done"

@@ -6,8 +6,8 @@ from dataclasses import dataclass, field
 from functools import partial
 
 from image_core.errors import OseDiffError
-from osediff_video.resolve.job import resolve_job
-from osediff_video.resolve.source import judge_source
+from osediff_video.planning.resolve import resolve_job
+from osediff_video.planning.source import judge_source
 from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.task import Task
 

@@ -4,19 +4,22 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
 
-import osediff_video.run
+import osediff_video.run.video
 from image_core.upscalers.clips import ClipUpscaler
 from image_core.upscalers.interface import Upscaler
-from osediff_video.frame_trial import estimate_sequence, warn_of_room
+from osediff_video.files.target import list_content
 from osediff_video.job import begin, resume
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import unfinished_frames
 from osediff_video.job.manifest import build_manifest
-from osediff_video.plan import VideoPlan, deciding_factor, plan_opened, plan_video
-from osediff_video.run import Progress, Result
+from osediff_video.planning.plan import VideoPlan, deciding_factor, plan_opened, plan_video
+from osediff_video.run.frame_trial import estimate_sequence, warn_of_room
+from osediff_video.run.video import Result
 from osediff_video.stages.clips import describe_clips
-from osediff_video.target import list_content
+from osediff_video.types.progress import Progress
 from osediff_video.workflow.batch.estimate import estimate_video_bytes
+from osediff_video.workflow.batch.hours import Hours
+from osediff_video.workflow.batch.library import copy_subtitles
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.planning import Opened
@@ -24,8 +27,6 @@ from osediff_video.workflow.batch.records import Records
 from osediff_video.workflow.batch.room import check_file_size
 from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
 from osediff_video.workflow.batch.verdicts import Verdicts
-from osediff_video.workflow.hours import Hours
-from osediff_video.workflow.library import copy_subtitles
 
 
 @dataclass
@@ -46,7 +47,7 @@ class VideoWork:
             return planned
         model = resume.choose_job_model(plan, self._load(), finished)
         if finished:
-            result = osediff_video.run.earlier_result(plan, finished, build_manifest(plan, model))
+            result = osediff_video.run.video.earlier_result(plan, finished, build_manifest(plan, model))
             return replace(planned, state=MADE_EARLIER, model=model.name, result=result)
         total = plan.output_frames(plan.info.frame_count_estimate) or 1
         kept = 0 if self.task.restart or plan.is_piped else unfinished_frames(plan.target) or 0
@@ -70,7 +71,7 @@ class VideoWork:
         def report(state: Progress) -> None:
             progress(replace(state, planned_s=self.task.planned_s))
 
-        result = osediff_video.run.upscale_planned(
+        result = osediff_video.run.video.upscale_planned(
             plan,
             model,
             finished,

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Literal, NamedTuple
 
-from osediff_video.disc import disc_advice
+from osediff_video.files.disc_images import disc_advice
 from osediff_video.sources.kinds import Kind, kind_of, list_visible
 
 DISC_IMAGES = (".iso", ".img")

@@ -7,10 +7,10 @@ import torch
 from torch.utils.flop_counter import FlopCounterMode
 
 from image_core.bundle import Bundle
-from image_core.compact.weights import read_weights
 from image_core.generator import Generator
 from image_core.kinds import CASCADE, COMPACT
 from image_core.models.load_generator import load_generator
+from image_core.networks.compact.weights import read_weights
 from image_core.storage.tensors import TensorFile
 
 COUNTED_PX = 512

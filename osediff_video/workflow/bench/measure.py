@@ -11,10 +11,10 @@ from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES
 from image_core.engines.tuned import machine
 from image_core.kinds import COMPACT
 from image_core.models.catalogue import resolve_tier
-from image_core.models.choice import Choice, choose_model
-from image_core.options import Engine, Precision
+from image_core.options.upscale import Engine, Precision
+from image_core.upscalers.choice import Choice, choose_model
 from osediff_video.api import load_upscaler
-from osediff_video.options import VideoOptions
+from osediff_video.options.video import VideoOptions
 from osediff_video.sources.open import open_source
 from osediff_video.workflow.bench.clip import COMPACT_CLIP, FRAMES, HEIGHT, SCALE, WIDTH, first_frames, write_clip
 from osediff_video.workflow.bench.complexity import COUNTED_PX, count_complexity

@@ -14,10 +14,10 @@ from typing import cast
 import av
 import numpy as np
 
-from image_core.community.providers import import_runtime
 from image_core.device.processor import cores
 from image_core.errors import ModelNotFoundError
-from image_core.options import UpscaleOptions
+from image_core.networks.community.providers import import_runtime
+from image_core.options.upscale import UpscaleOptions
 from osediff_video.types import ImageArray
 
 CRF, PRESET = 16, "medium"

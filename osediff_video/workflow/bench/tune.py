@@ -9,11 +9,11 @@ import numpy as np
 from image_core.device.processor import cores
 from image_core.device.workers import WorkerLayout
 from image_core.engines.tuned import Tuned, machine, write_tuned
+from image_core.engines.vulkan.gpus import find_gpu
 from image_core.images import ImageArray
 from image_core.kernel.choice import find_kernel
-from image_core.options import Engine
+from image_core.options.upscale import Engine
 from image_core.upscalers.interface import Upscaler
-from image_core.vulkan.gpus import find_gpu
 from osediff_video.api import load_upscaler
 from osediff_video.workflow.bench.clip import picture
 

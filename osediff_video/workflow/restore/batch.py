@@ -7,20 +7,20 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from image_core.activity import doing
-from image_core.arguments import AnyPath, check_arguments
 from image_core.errors import MediaError, OutputError
-from image_core.options import Engine, Precision
+from image_core.options.arguments import AnyPath, check_arguments
+from image_core.options.upscale import Engine, Precision
+from image_core.reporting.activity import doing
 from osediff_video.chain import list_image_stages
-from osediff_video.resolve.source import judge_source
-from osediff_video.run import Progress
-from osediff_video.suffixes import is_photo, is_video
-from osediff_video.target import find_existing
+from osediff_video.files.suffixes import is_photo, is_video
+from osediff_video.files.target import find_existing
+from osediff_video.planning.source import judge_source
+from osediff_video.types.progress import Progress
 from osediff_video.workflow.batch.listener import Listener
+from osediff_video.workflow.batch.restore_item import RestoreItem, RestoreResult
 from osediff_video.workflow.batch.room import measure_free_bytes
 from osediff_video.workflow.batch.task import Task
 from osediff_video.workflow.restore.files import choose_output, find_sources, list_paths
-from osediff_video.workflow.restore.item import RestoreItem, RestoreResult
 from osediff_video.workflow.restore.records import find_output
 from osediff_video.workflow.restore.restorer import Restorer
 from osediff_video.workflow.restore.settings import Settings

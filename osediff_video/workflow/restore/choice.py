@@ -4,8 +4,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from image_core.models.catalogue import BEST
-from osediff_video.options import list_stage_options
-from osediff_video.parsing import AUTO_SHIFT
+from osediff_video.options.parsing import AUTO_SHIFT
+from osediff_video.options.specs import list_stage_options
 from osediff_video.workflow.batch.planning import Opened
 from osediff_video.workflow.batch.task import Outcome
 from osediff_video.workflow.restore.settings import SPECS, Settings

@@ -4,8 +4,8 @@ from dataclasses import replace
 from functools import cached_property
 
 from image_core.models.catalogue import BEST_FIRST, TIERS, installed, resolve_tier
-from osediff_video.model_labels import label_model
-from osediff_video.quoting import join_arguments
+from osediff_video.options.model_labels import label_model
+from osediff_video.options.quoting import join_arguments
 from osediff_video.workflow.restore.records import Record
 from osediff_video.workflow.restore.redo import list_options
 from osediff_video.workflow.restore.settings import DEFAULT_MODEL, SPECS, Settings

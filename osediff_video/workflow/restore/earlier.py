@@ -6,25 +6,25 @@ from functools import partial
 from pathlib import Path
 
 from image_core.errors import OutputError
-from image_core.remarks import Remark
+from image_core.reporting.remarks import Remark
 from image_core.storage.files import sha256
 from image_core.upscalers.interface import Upscaler
+from osediff_video.files.target import check_name, keep_sources
 from osediff_video.job.edits import Origin
 from osediff_video.job.finished import is_made_of
 from osediff_video.job.identity import compute_signature
 from osediff_video.job.made_images import record_image
 from osediff_video.media.probe import probe
-from osediff_video.target import check_name, keep_sources
 from osediff_video.workflow.batch.records import Earlier, Records
+from osediff_video.workflow.batch.restore_item import RestoreItem
 from osediff_video.workflow.batch.task import MADE_EARLIER, Outcome, Task
-from osediff_video.workflow.look_advice import suggest_look_options
-from osediff_video.workflow.probe import read_frame
+from osediff_video.workflow.inspect.look_advice import suggest_look_options
+from osediff_video.workflow.inspect.probe import read_frame
 from osediff_video.workflow.restore import records
 from osediff_video.workflow.restore.choice import drop_decided
 from osediff_video.workflow.restore.comparing import Comparison
 from osediff_video.workflow.restore.files import is_result
 from osediff_video.workflow.restore.hints import list_video_hints, select_followed
-from osediff_video.workflow.restore.item import RestoreItem
 from osediff_video.workflow.restore.matching import Match, Matcher
 from osediff_video.workflow.restore.records import Record
 from osediff_video.workflow.restore.redo import convert_paths, make_relative

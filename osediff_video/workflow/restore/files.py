@@ -10,18 +10,18 @@ from pathlib import Path
 
 from PIL import Image
 
-from image_core.arguments import AnyPath, check_arguments
 from image_core.errors import MediaError
+from image_core.options.arguments import AnyPath, check_arguments
 from osediff_video.api.loading import as_path
+from osediff_video.files.suffixes import HEIC_IMAGES, IMAGES, WRITABLE_IMAGES
+from osediff_video.files.target import add_number
 from osediff_video.sources.animation import is_animation
 from osediff_video.sources.folder import natural_order
 from osediff_video.sources.frame_headers import read_header
 from osediff_video.sources.kinds import MORE_IMAGES, kind_of, list_visible, read_head, without_litter
-from osediff_video.suffixes import HEIC_IMAGES, IMAGES, WRITABLE_IMAGES
-from osediff_video.target import add_number
+from osediff_video.workflow.batch.library import is_made
+from osediff_video.workflow.batch.restore_item import Kind, RestoreItem
 from osediff_video.workflow.batch.walk import Found, walk
-from osediff_video.workflow.library import is_made
-from osediff_video.workflow.restore.item import Kind, RestoreItem
 from osediff_video.workflow.restore.records import find_record
 
 LOSSY_PHOTOS = (*HEIC_IMAGES, ".jfif", ".jpe", ".jif", ".mpo")

@@ -7,7 +7,7 @@ from typing import Any
 
 from image_core.errors import OseDiffError
 from osediff_video.workflow.batch.task import Task
-from osediff_video.workflow.film_advice import ADVICE
+from osediff_video.workflow.inspect.film.advice import ADVICE
 from osediff_video.workflow.restore.settings import SPECS, Settings
 from osediff_video.workflow.restore.videos import choose_for_video
 

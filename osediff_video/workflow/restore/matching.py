@@ -8,9 +8,9 @@ from functools import cached_property, lru_cache
 from pathlib import Path
 from typing import NamedTuple
 
+from osediff_video.workflow.batch.restore_item import RestoreItem
 from osediff_video.workflow.batch.walk import walk
 from osediff_video.workflow.restore import records
-from osediff_video.workflow.restore.item import RestoreItem
 from osediff_video.workflow.restore.records import Record
 
 Index = dict[tuple[str, str], list[Record]]

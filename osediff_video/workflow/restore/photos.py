@@ -5,7 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from image_core.models.catalogue import BEST, usable_names
-from osediff_video.parsing import parse_size
+from osediff_video.options.parsing import parse_size
 from osediff_video.workflow.batch.planning import read_image_size
 from osediff_video.workflow.restore.choice import Choice
 from osediff_video.workflow.restore.settings import SPECS, Settings

@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 
 from image_core.storage.files import sha256, write_whole
 from osediff_video.job.identity import compute_signature
-from osediff_video.model_labels import label_model
+from osediff_video.options.model_labels import label_model
 
 FOLDER = ".report"  # hidden, so that a TV's slide show leaves it out
 BEFORE = "before.jpg"

@@ -5,7 +5,7 @@ from contextlib import suppress
 from os.path import relpath
 from pathlib import Path
 
-from osediff_video.workflow.restore.item import RestoreItem
+from osediff_video.workflow.batch.restore_item import RestoreItem
 from osediff_video.workflow.restore.matching import find_root
 from osediff_video.workflow.restore.records import Record
 

@@ -8,31 +8,32 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
-from image_core.arguments import AnyPath, check_arguments
 from image_core.errors import OseDiffError
-from image_core.options import Engine, Precision
+from image_core.options.arguments import AnyPath, check_arguments
+from image_core.options.upscale import Engine, Precision
 from image_core.upscalers.interface import Upscaler
 from osediff_video.media.probe import probe
-from osediff_video.resolve.presets import read_preset
-from osediff_video.run import Progress
+from osediff_video.planning.presets import read_preset
+from osediff_video.types.progress import Progress
+from osediff_video.workflow.batch.hours import Hours
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.planning import read_image_size
+from osediff_video.workflow.batch.restore_item import RestoreItem
 from osediff_video.workflow.batch.room import check_disk
 from osediff_video.workflow.batch.runner import FILE_ERRORS, Runner, describe_failure
 from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
-from osediff_video.workflow.hours import Hours
-from osediff_video.workflow.restore import page, records
+from osediff_video.workflow.restore import records
+from osediff_video.workflow.restore import report as page
 from osediff_video.workflow.restore.choice import Choice, drop_decided
 from osediff_video.workflow.restore.earlier import FolderRecords, RestoreTask, suggest_for_photo
 from osediff_video.workflow.restore.files import make_absolute
-from osediff_video.workflow.restore.item import RestoreItem
 from osediff_video.workflow.restore.photos import choose_for_photo, takes_best
 from osediff_video.workflow.restore.pictures import write_pictures
 from osediff_video.workflow.restore.redo import build_redo
 from osediff_video.workflow.restore.settings import NO_PRESET, Settings
+from osediff_video.workflow.restore.sidecars import check_sidecars, copy_sidecars
 from osediff_video.workflow.restore.videos import choose_for_video, list_losses
-from osediff_video.workflow.sidecars import check_sidecars, copy_sidecars
 
 
 @dataclass

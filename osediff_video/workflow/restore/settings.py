@@ -8,10 +8,11 @@ from functools import cache, cached_property, lru_cache
 from typing import Any, TypeVar
 
 from image_core.models.catalogue import name_tier
-from image_core.options import UpscaleOptions
-from osediff_video.encoding import Encoding
-from osediff_video.options import VideoOptions, option_specs
-from osediff_video.resolve.presets import Preset, read_preset
+from image_core.options.upscale import UpscaleOptions
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.specs import option_specs
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.presets import Preset, read_preset
 
 Options = TypeVar("Options", UpscaleOptions, VideoOptions, Encoding)
 

@@ -13,20 +13,20 @@ from osediff_video.job.identity import stamp_of
 from osediff_video.job.other_container import read_unfinished
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.fields import Fields
-from osediff_video.output_format import square_size
-from osediff_video.parsing import AUTO_ASPECT, AUTO_SHIFT, MOST_AUTO_SCALE, parse_size, standard_size
-from osediff_video.plan import VideoPlan
+from osediff_video.options.parsing import AUTO_ASPECT, AUTO_SHIFT, MOST_AUTO_SCALE, parse_size, standard_size
+from osediff_video.planning.output_format import square_size
+from osediff_video.planning.plan import VideoPlan
 from osediff_video.sources.animation import AnimationSource, is_animation
 from osediff_video.sources.aspect import sd_aspects, with_aspect
 from osediff_video.sources.open import open_source
 from osediff_video.types import VideoInfo
-from osediff_video.workflow.film_advice import ADVICE, Verdict, judge_evidence
-from osediff_video.workflow.film_evidence import measure_samples
-from osediff_video.workflow.film_samples import sample_video
-from osediff_video.workflow.look_advice import suggest_look_options
+from osediff_video.workflow.inspect.film.advice import ADVICE, Verdict, judge_evidence
+from osediff_video.workflow.inspect.film.evidence import measure_samples
+from osediff_video.workflow.inspect.film.samples import sample_video
+from osediff_video.workflow.inspect.look_advice import suggest_look_options
+from osediff_video.workflow.inspect.summary import fitting_preset
 from osediff_video.workflow.restore.choice import Choice
 from osediff_video.workflow.restore.settings import Settings
-from osediff_video.workflow.summary import fitting_preset
 
 UHD_SIDE_PX = 3840
 HD_SIDE_PX = 1280

@@ -8,7 +8,7 @@ import numpy as np
 from numpy.random import Generator
 from numpy.typing import NDArray
 
-from image_core.controls import Controls
+from image_core.options.controls import Controls
 from train.data.shots.compression import Yuv420, draw_generation, transcode_shot
 from train.data.shots.footage import Frames
 

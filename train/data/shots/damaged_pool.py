@@ -5,7 +5,7 @@ import numpy as np
 from numpy.random import Generator
 from numpy.typing import NDArray
 
-from image_core.controls import Controls
+from image_core.options.controls import Controls
 from train.data.shots import scenes
 from train.data.shots.compression import Yuv420, subsample_chroma
 from train.data.shots.damage import DIRECT_SHARE, damaged, draw_grain, each, noise, resizer

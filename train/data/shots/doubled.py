@@ -9,14 +9,14 @@ from numpy.random import Generator
 from numpy.typing import NDArray
 
 from image_core.bundle import Bundle
-from image_core.compact.upscaler import CompactUpscaler
 from image_core.errors import RecipeError
 from image_core.images import ImageArray, with_depth
 from image_core.kinds import COMPACT
 from image_core.models.catalogue import find_model
 from image_core.models.identity import weights_digest
-from image_core.options import UpscaleOptions
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
+from image_core.upscalers.compact import CompactUpscaler
 from osediff_video.flow.matching import match_images
 from train.data.shots import scenes
 from train.data.shots.cache import DoubledShot, load_shot

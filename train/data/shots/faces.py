@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 
 from image_core.errors import RecipeError
 from image_core.storage.text import read_text
-from osediff_video.suffixes import IMAGES
+from osediff_video.files.suffixes import IMAGES
 from train.data.files import list_files
 from train.data.reader import read_training_image
 

@@ -7,7 +7,7 @@ import cv2
 import numpy as np
 from numpy.random import Generator
 
-from image_core.controls import Controls
+from image_core.options.controls import Controls
 from train.data.shots import fragile
 from train.data.shots.compression import Yuv420, draw_generation, pick, subsample_chroma, transcode_shot
 from train.data.shots.damage import Signal, add_noise, damaged, draw_scaler, packed

@@ -7,15 +7,15 @@ import numpy as np
 from numpy.random import Generator
 from numpy.typing import NDArray
 
-from image_core.compact.doubler import Doubled, Floats, FrameInput, Neighbour
-from image_core.compact.images import double_bicubic
-from image_core.compact.upscaler import CompactUpscaler
-from image_core.controls import CALIBRATIONS, Controls, apply_calibration
 from image_core.errors import RecipeError
 from image_core.models.identity import weights_digest
-from image_core.options import UpscaleOptions
+from image_core.networks.compact.doubler import Doubled, Floats, FrameInput, Neighbour
+from image_core.options.controls import CALIBRATIONS, Controls, apply_calibration
+from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.added_detail import round_to_16_bits
 from image_core.upscalers.by_name import load_upscaler
+from image_core.upscalers.compact import CompactUpscaler
+from image_core.upscalers.compact_images import double_bicubic
 from train.data.shots import scenes
 from train.data.shots.cache import DoubledShot
 from train.data.shots.compression import Yuv420

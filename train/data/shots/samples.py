@@ -10,7 +10,7 @@ from torch import Tensor
 from torch.nn import functional as F
 from torch.utils.data import Dataset
 
-from image_core.controls import LEAST_DENOISE
+from image_core.options.controls import LEAST_DENOISE
 from train.data.samples import Sample
 from train.data.shots.compression import Yuv420
 from train.data.shots.damaged_pool import DamagedPool

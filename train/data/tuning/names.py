@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from osediff_video.suffixes import is_video
+from osediff_video.files.suffixes import is_video
 from train.data.files import find_low_files
 from train.data.reader import UnusableFileError
 from train.settings.data import DataConfig

@@ -12,7 +12,7 @@ import numpy as np
 
 from image_core.errors import RecipeError
 from image_core.images import ImageArray
-from osediff_video.suffixes import is_video
+from osediff_video.files.suffixes import is_video
 from train.data.reader import MOST_BAD_SHARE, Reader, UnusableFileError, count_frames, read_deep_image
 from train.data.tuning.names import match_names
 from train.data.tuning.registration import MismatchError, measure_tone_difference, register_frames

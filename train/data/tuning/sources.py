@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from image_core.errors import RecipeError
-from osediff_video.suffixes import is_video
+from osediff_video.files.suffixes import is_video
 from train.data.files import find_sources
 from train.data.identity import identify_data
 from train.data.reader import Reader, UnusableFileError, count_frames

@@ -12,7 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.images import ImageArray
-from osediff_video.quoting import quote_argument
+from osediff_video.options.quoting import quote_argument
 from train.data.clips import index_video, read_thumbnails
 from train.data.reader import UnusableFileError, blaming, count_frames, read_deep_frames
 from train.data.tuning.alignment import (

@@ -1,0 +1,1 @@
+"""Download published models, and install them as bundles."""

@@ -1,0 +1,1 @@
+"""Convert published checkpoints to bundles."""

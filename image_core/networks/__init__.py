@@ -1,0 +1,1 @@
+"""Define the networks other than the OSEDiff generator, and read their weights."""

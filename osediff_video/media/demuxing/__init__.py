@@ -1,0 +1,1 @@
+"""Feed a file or a pipe to FFmpeg's demuxer, and read the timestamps and track headers of a container."""

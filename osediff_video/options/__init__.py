@@ -1,0 +1,1 @@
+"""Declare and parse the settings of a video job. Standard library only."""

@@ -1,0 +1,1 @@
+"""Check a job and plan its output before any work, and read presets."""

@@ -1,0 +1,36 @@
+"""Describe what is to be made of one video. Imports only the standard library."""
+
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.sources.detected import Detected
+
+if TYPE_CHECKING:
+    from osediff_video.stage import Stage
+
+
+@dataclass(frozen=True)
+class Order:
+    """Hold what is to be made of one video: it travels whole from the command to the plan, and on to other machines.
+
+    source: a video, an image sequence, or a pipe.
+    target: where the result goes; it may name the frames in its folder, as out/%06d.tif does.
+    scale: output size / input size, where `options` name no size.
+    overwrite: an existing target may be replaced.
+    restart: unfinished work is discarded, and says nothing of how to go on.
+    stages: the user's own, which follow the model.
+    detected: what its unfinished job began with; None is to detect it.
+    """
+
+    source: Path
+    target: Path
+    scale: float
+    encoding: Encoding = field(default_factory=Encoding)
+    options: VideoOptions = field(default_factory=VideoOptions)
+    overwrite: bool = False
+    restart: bool = False
+    stages: "tuple[Stage, ...]" = ()
+    detected: Detected | None = None

@@ -1,1 +1,0 @@
-"""Read presets, and check a job once before its model is loaded: every front end calls `resolve_job`."""

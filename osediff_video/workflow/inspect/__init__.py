@@ -1,0 +1,1 @@
+"""Describe a source, its damage and its plan, without writing anything."""

@@ -1,0 +1,1 @@
+"""Detect flicker, dirt and shake in samples of a video, and choose the repairs."""

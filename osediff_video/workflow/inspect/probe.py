@@ -1,0 +1,205 @@
+"""Look at a video or an image before the work: what would become of it, and how it looks at one moment."""
+
+from collections import deque
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from fractions import Fraction
+from pathlib import Path
+
+from image_core.errors import MediaError
+from image_core.images import ImageArray, factor_between, resize_bicubic, to_eight_bit
+from image_core.models.catalogue import usable_names
+from image_core.options.arguments import AnyPath, check_arguments
+from image_core.options.upscale import UpscaleOptions
+from osediff_video.api.folders import refuse_clips
+from osediff_video.api.loading import as_path, complete_options
+from osediff_video.files.suffixes import is_photo
+from osediff_video.files.target import check_image_target, default_image_target, default_target, result_name
+from osediff_video.images.conversion import flatten_picture
+from osediff_video.images.image_file import read_image
+from osediff_video.images.restore import check_nothing_is_lost, check_size_fits
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.parsing import to_fraction
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.order import Order
+from osediff_video.planning.output_format import output_size, square_size
+from osediff_video.planning.plan import VideoPlan, deciding_factor, plan_video
+from osediff_video.planning.resolve import ResolvedJob, resolve_job
+from osediff_video.sources.animation import is_animation
+from osediff_video.sources.kinds import kind_of
+from osediff_video.sources.names import resolved_label
+from osediff_video.sources.open import open_source
+
+LONGEST_FRAME_S = 1
+
+
+@dataclass(frozen=True)
+class ImagePlan:
+    """Hold what will be done with one image.
+
+    source: path of the image.
+    target: path of the result.
+    source_size: height and width of the image in pixels.
+    height, width: size of the result in pixels.
+    bit_depth: bits per sample, 8 or 16.
+    alpha: the image has transparency.
+    notes: sentences on what the result will not hold.
+    """
+
+    source: Path
+    target: Path
+    source_size: tuple[int, int]
+    height: int
+    width: int
+    bit_depth: int
+    alpha: bool
+    notes: tuple[str, ...]
+
+
+def is_single_image(source: Path) -> bool:
+    """Return whether a path is one image, as the command `image` takes it, and not an animation or numbered frames."""
+    return source.is_file() and (is_photo(source) or kind_of(source) == "image") and not is_animation(source)
+
+
+@check_arguments
+def probe(
+    source: AnyPath,
+    target: AnyPath | None = None,
+    *,
+    model: AnyPath = "auto",
+    scale: float | None = None,
+    size: str | int | None = None,
+    overwrite: bool = False,
+    video: VideoOptions | None = None,
+    encoding: Encoding | None = None,
+    options: UpscaleOptions | None = None,
+    report: Callable[[str], None] | None = None,
+) -> VideoPlan | ImagePlan:
+    """Inspect a video, an image sequence or an image, and return what upscaling would do with it.
+
+    source: what to look at; nothing is written.
+    target: path of the result, or a folder that would hold it; None is beside the source.
+    model: name or folder of the model, which advises the scale.
+    scale: output size / input size, 1 to 8; None is what the model advises.
+    size: "1080p", "4k", a short side in pixels, or WIDTHxHEIGHT, in place of the scale.
+    overwrite: an existing target may be replaced.
+    video: settings for reading the video.
+    encoding: settings of the encoder.
+    options: as in `upscale`.
+    report: called with a note on each option that has no effect with the model.
+
+    Raises ValueError for a wrong argument, and an `OseDiffError` for a source, target or option that `upscale`
+    refuses before it loads the model.
+    """
+    origin, video = as_path(source, "source"), video or VideoOptions()
+    video = video if scale is None else replace(video, auto_size=False)
+    video = replace(video, size=size or video.size)
+    options = complete_options(model, scale or None, options)
+    output = None if target is None else as_path(target, "target")
+    refuse_clips(origin, output)
+    plan: VideoPlan | ImagePlan
+    if is_single_image(origin):
+        plan = plan_single_image(origin, output, options.scale, video, overwrite)
+    else:
+        label = resolved_label(origin, video.size or f"x{options.scale:g}", video)
+        output = in_folder(output, result_name(origin, label)) or default_target(origin, label)
+        plan = plan_video(Order(origin, output, options.scale, encoding or Encoding(), video, overwrite))
+    resolve_plan(plan, model, options).accept(report)
+    return plan
+
+
+def resolve_plan(
+    plan: VideoPlan | ImagePlan, model: AnyPath, options: UpscaleOptions | None, video: VideoOptions | None = None
+) -> ResolvedJob:
+    """Do as `resolve_job` for a planned source. video: in place of the plan's settings; an image has none."""
+    factor = compute_factor(plan)
+    if isinstance(plan, ImagePlan):
+        return resolve_job(model, options, factor=factor, source=plan.source)
+    return resolve_job(model, options, video or plan.options, factor=factor, source=plan.path, target=plan.target)
+
+
+def compute_factor(plan: VideoPlan | ImagePlan) -> float:
+    """Return the upscale factor by which a model is chosen."""
+    if isinstance(plan, ImagePlan):
+        return factor_between(plan.source_size, (plan.height, plan.width))
+    return deciding_factor(plan)
+
+
+def plan_single_image(
+    source: Path, target: Path | None, scale: float, video: VideoOptions, overwrite: bool
+) -> ImagePlan:
+    """Plan one image. target: a file, the folder of the result, or None for the usual place. Raises as `probe`."""
+    usual = default_image_target(source, resolved_label(source, video.size or f"x{scale:g}"))
+    return plan_image(source, in_folder(target, usual.name) or usual, scale, video, overwrite)
+
+
+def in_folder(target: Path | None, name: str) -> Path | None:
+    """Return the path of a result that is named by a file, or by the folder that holds it."""
+    return target / name if target is not None and target.is_dir() else target
+
+
+def plan_image(source: Path, target: Path, scale: float, video: VideoOptions, overwrite: bool) -> ImagePlan:
+    """Read an image and decide on its result. Raises ImageError or OutputError."""
+    check_image_target(source, target, overwrite)
+    file = read_image(source)
+    if video.strict:
+        check_nothing_is_lost(file, target)
+    height, width = file.image.shape[:2]
+    result_height, result_width = output_size(height, width, scale, video.size)
+    check_size_fits(target, (result_height, result_width))
+    _, lost = file.fitted(target.suffix)
+    return ImagePlan(
+        source,
+        target,
+        (height, width),
+        result_height,
+        result_width,
+        8 * file.image.dtype.itemsize,
+        file.alpha is not None,
+        (*file.notes, *lost),
+    )
+
+
+@check_arguments
+def read_frame(source: AnyPath, at_s: float | Fraction = 0.0) -> ImageArray:
+    """Return an image, or the first frame of a video from a time on, upright and in 8 bits.
+
+    source: a video, an image sequence or an image.
+    at_s: seconds from the first frame.
+
+    Returns (H, W, 3) RGB of uint8; a frame has square pixels, and HDR is tone-mapped. A time during the last frame
+    returns that frame. Raises ImageError or MediaError, also for a time after the end.
+    """
+    path = as_path(source, "source")
+    if is_single_image(path):
+        return to_eight_bit(read_image(path).flattened)
+    if not path.exists():
+        raise MediaError(f"{path}: no such file")
+    return read_video_frame(path, to_fraction(at_s), VideoOptions())
+
+
+def read_video_frame(path: Path, start_s: Fraction, options: VideoOptions) -> ImageArray:
+    """Do as `read_frame`, with the crop and the aspect ratio of the options. Raises MediaError."""
+    with suppress(MediaError):
+        for frame in frames_from(path, start_s, options):
+            return frame
+    # the time may lie within the last frame, which began before it
+    last = deque(frames_from(path, max(Fraction(0), start_s - LONGEST_FRAME_S), options), maxlen=1)
+    if not last:
+        raise MediaError(f"{path}: shows nothing at {float(start_s):g} s")
+    return last[0]
+
+
+def frames_from(path: Path, start_s: Fraction, options: VideoOptions) -> Iterator[ImageArray]:
+    """Yield the frames of a video or folder from a time on, as `read_frame` returns them. Raises MediaError."""
+    source = open_source(path, replace(options, start_s=start_s, deinterlace="off"))[0]
+    info = source.info
+    size = square_size(info.height, info.width, info.sample_aspect_ratio)
+    images = (flatten_picture(frame.image, frame.alpha, info.color) for frame in source.frames())
+    return (resize_bicubic(to_eight_bit(image), *size) for image in images)
+
+
+def model_names() -> list[str]:
+    """Return the names of the models on this machine."""
+    return usable_names()

@@ -1,0 +1,1 @@
+"""Upscale a sample, a frame or a moment of a video, to show it before the whole job."""

@@ -1,0 +1,143 @@
+"""Upscale a few seconds of a video, and measure on them what the whole would take."""
+
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from fractions import Fraction
+from pathlib import Path
+
+from image_core.errors import MediaError
+from image_core.reporting.activity import doing
+from image_core.upscalers.interface import Upscaler
+from osediff_video.job.begin import plan_run
+from osediff_video.job.finished import Finished
+from osediff_video.job.resume import choose_job_model
+from osediff_video.options.encoding import Encoding
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import VideoPlan
+from osediff_video.run.video import Result, upscale_planned
+from osediff_video.sources.open import open_source
+from osediff_video.types import MILLISECOND
+from osediff_video.types.progress import Progress
+from osediff_video.workflow.batch.estimate import estimate_job
+from osediff_video.workflow.preview.size_estimate import weigh_whole, whole_bytes
+from osediff_video.workflow.preview.still import around
+
+MOST_STARTUP = 0.25
+"""Share of a sample's time that may count as start-up: the first frame also waits for work on later ones."""
+
+
+@dataclass(frozen=True)
+class Sample:
+    """Hold a sample of a video that was upscaled, and what the whole would take as measured on it.
+
+    result: of the sample.
+    part: settings of the video with the sample's start and end.
+    whole_frames: estimated frames of all that is selected; None when the container does not say.
+    whole_bytes: estimated size of the whole result; None when its length is unknown.
+    whole_s: seconds that the whole would take here; None when its length is unknown.
+    """
+
+    result: Result
+    part: VideoOptions
+    whole_frames: int | None
+    whole_bytes: int | None = None
+    whole_s: float | None = None
+
+    @property
+    def frame_s(self) -> float:
+        """Return the seconds that one frame took."""
+        return self.result.elapsed_s / self.result.frames
+
+
+@dataclass(frozen=True)
+class PlannedSample:
+    """Hold a sample before its work.
+
+    order, plan, finished: of the sample. whole: the options that select the whole job.
+    frames: of the source in the whole job; None when the container does not say.
+    """
+
+    order: Order
+    plan: VideoPlan
+    finished: Finished | None
+    whole: VideoOptions
+    frames: int | None
+
+
+def make_sample(
+    source: Path,
+    target: Path,
+    upscaler: Upscaler,
+    encoding: Encoding,
+    options: VideoOptions,
+    at_s: Fraction | None,
+    seconds: Fraction,
+    progress: Callable[[Progress], None] = lambda _: None,
+    planned: Callable[[VideoPlan], None] = lambda _: None,
+) -> Sample:
+    """Upscale a sample of a video. at_s: where it begins; None is after a third. Raises OseDiffError."""
+    whole = Order(source, target, upscaler.options.scale, encoding, options)
+    sample = plan_sample(whole, at_s, seconds)
+    return run_sample(sample, sample.plan, upscaler, progress, planned)
+
+
+def plan_sample(whole: Order, at_s: Fraction | None, seconds: Fraction) -> PlannedSample:
+    """Plan a sample of a job, with the job's target. The rest is as in `make_sample`."""
+    options = replace(whole.options, keep_rotation=False)  # the sample is shown upright
+    with doing("choosing the sample"):
+        info = open_source(whole.source, options)[0].info
+        begins_s = options.start_s or Fraction(0)
+        ends_s = options.end_s or Fraction(info.duration_s or 0)
+        start_s = at_s if at_s is not None else begins_s + (ends_s - begins_s) / 3
+        order = replace(whole, options=select_part(whole.source, options, start_s, seconds))
+    plan, finished = plan_run(order)
+    return PlannedSample(order, plan, finished, options, info.frame_count_estimate)
+
+
+def run_sample(
+    sample: PlannedSample,
+    plan: VideoPlan,
+    upscaler: Upscaler,
+    progress: Callable[[Progress], None],
+    planned: Callable[[VideoPlan], None] = lambda _: None,
+) -> Sample:
+    """Upscale and measure. plan: the sample's, or one that writes it otherwise. Raises OseDiffError."""
+    frames = sample.frames
+    part = sample.order.options
+    if sample.finished or not frames:
+        result = upscale_planned(plan, upscaler, sample.finished, progress=progress, planned=planned)
+        return Sample(result, part, frames)
+    weight = weigh_whole(plan, sample.plan.encoder, sample.whole, frames)
+    startup_s = 0.0
+
+    def report(state: Progress) -> None:
+        nonlocal startup_s
+        startup_s = startup_s or state.startup_s
+        progress(state)
+
+    result = upscale_planned(plan, upscaler, progress=report, planned=planned)
+    once_s = min(startup_s, MOST_STARTUP * result.elapsed_s)
+    model = choose_job_model(plan, upscaler)
+    sampled = result.frames * frames / (plan.output_frames(frames) or frames)  # in source frames
+    frame_s = (result.elapsed_s - once_s) / estimate_job(plan, model, max(1, round(sampled)), 1.0)
+    whole_s = once_s + estimate_job(plan, model, frames, frame_s)
+    return Sample(result, part, plan.output_frames(frames), whole_bytes(plan, result, frames, weight), whole_s)
+
+
+def select_part(source: Path, options: VideoOptions, start_s: Fraction, seconds: Fraction) -> VideoOptions:
+    """Return the options with a range in which a frame begins. Raises MediaError."""
+    part = replace(options, start_s=start_s, end_s=start_s + seconds)
+    if holds_frame(source, part):
+        return part
+    # a still part of a screen recording: begin with the frame that is shown there
+    start_s = max(Fraction(0), Fraction(around(source, start_s)[2]) - MILLISECOND)
+    return replace(options, start_s=start_s, end_s=start_s + seconds)
+
+
+def holds_frame(source: Path, part: VideoOptions) -> bool:
+    """Return whether a frame begins in the selected range."""
+    try:
+        return next(open_source(source, part)[0].frames(), None) is not None
+    except MediaError:
+        return False

@@ -1,0 +1,142 @@
+"""Write the report: a local HTML page with each result before and after."""
+
+import os
+import re
+from collections.abc import Iterator, Sequence
+from functools import partial
+from html import escape
+from pathlib import Path
+from urllib.parse import quote
+
+from image_core.errors import OutputError
+from image_core.models.catalogue import advise_best
+from image_core.storage.files import replacing
+from osediff_video.options.model_labels import label_model
+from osediff_video.options.quoting import join_arguments
+from osediff_video.sources.folder import natural_order
+from osediff_video.workflow.batch.restore_item import RestoreItem
+from osediff_video.workflow.restore.pictures import BROWSER_IMAGES
+from osediff_video.workflow.restore.records import (
+    AFTER,
+    BEFORE,
+    FOLDER,
+    FULL_AFTER,
+    FULL_BEFORE,
+    Record,
+    locate_part,
+    read_records,
+)
+from osediff_video.workflow.restore.redo import aim_at_result, convert_paths, make_relative
+from osediff_video.workflow.restore.settings import DEFAULT_MODEL, SPECS
+
+NAME = "restore-report.html"
+STATIC = Path(__file__).parent / "static"
+MOST_UNFOLDED = 8
+HOW_TO_REDO = "<p>To follow a suggestion, open the file in the web UI and accept its hint, or run the command.</p>\n"
+
+
+def write_page(output: Path, others: Sequence[RestoreItem]) -> Path | None:
+    """Write the report if there are results. others: the files without one. Raises OutputError."""
+    records = [record for record in read_records(output) if (output / record.target).exists()]
+    records.sort(key=lambda one: (Path(one.target).parent, natural_order(Path(one.target))))
+    if not records:
+        return None
+    count = "1 file" if len(records) == 1 else f"{len(records)} files"
+    advice = format_advice(records)
+    if any(record.suggestions for record in records):
+        advice = HOW_TO_REDO + advice
+    head = (STATIC / "head.html").read_text(encoding="utf-8")
+    try:
+        for name in ("style.css", "viewer.js"):
+            (output / FOLDER / name).write_bytes((STATIC / name).read_bytes())
+        # a name may not be valid UTF-8
+        with replacing(output / NAME) as part, part.open("w", encoding="utf-8", errors="replace") as file:
+            file.write(head.format(title=escape(output.name), folder=FOLDER, count=count, advice=advice))
+            file.writelines(format_others(output, others))
+            for record in records:
+                file.writelines(format_record(output, record))
+        return output / NAME
+    except OSError as error:
+        raise OutputError(f"{output / NAME}: cannot be written ({error.strerror})") from error
+
+
+def format_advice(records: Sequence[Record]) -> str:
+    """Return a paragraph that names the model `best`, if the standard model made a result."""
+    standard = label_model(DEFAULT_MODEL)
+    if not any(record.model_label == standard for record in records):
+        return ""
+    steps = re.sub("`(.*)`", r"<code>\1</code>", escape(advise_best()))
+    advice = f"<p>For more detail than {standard} gives, choose the model Best.</p>\n"
+    return advice + fold_for_terminal(f"In a terminal, {steps} --overwrite.")
+
+
+def format_command(words: Sequence[str]) -> str:
+    return fold_for_terminal(f"Run in this folder: <code>{escape(join_arguments(words))}</code>")
+
+
+def fold_for_terminal(html: str) -> str:
+    """Return instructions for the command line folded, since users of the web UI read the report too."""
+    return f'<details class="command"><summary>Command</summary>{html}</details>\n'
+
+
+def format_others(output: Path, items: Sequence[RestoreItem]) -> Iterator[str]:
+    if not items:
+        return
+    yield "<details open>" if len(items) <= MOST_UNFOLDED else "<details>"
+    yield f"<summary>{len(items)} not restored</summary><ul>\n"
+    for item in items:
+        name = (Path(item.name).parent / item.source.name).as_posix()
+        reason = "not finished; repeat the command to resume" if item.state == "planned" else item.summary
+        advice = ""
+        if item.needs_overwrite:
+            command = convert_paths(item.redo, partial(make_relative, folder=output))
+            advice = f". It is kept unless you replace it.{format_command(command)}"
+        yield f'<li class="{item.state}">{escape(name)}: <span>{escape(reason)}</span>{advice}</li>\n'
+    yield "</ul></details>\n"
+
+
+def format_record(output: Path, record: Record) -> Iterator[str]:
+    yield f'<article><h2><a href="{link_result(record)}">{escape(record.target)}</a></h2>\n'
+    model = f" Model: {escape(record.model_label)}." if record.model else ""
+    yield f"<p>{escape(record.summary)}.{model}</p>\n"
+    yield from format_pair(output, record)
+    for option, reason in record.suggestions:
+        yield f'<p class="suggestion">{escape(reason)}. Try {escape(name_setting(option))}.</p>\n'
+        yield format_command([*aim_at_result(record), *option.split()])
+    for note in record.notes:
+        yield f'<p class="note">{escape(note)}</p>\n'
+    yield "</article>\n"
+
+
+def name_setting(option: str) -> str:
+    """Return a suggestion such as "--aspect 16:9" with the label of the web UI in place of its flag."""
+    flag, _, value = option.partition(" ")
+    label = next((spec.label for spec in SPECS.values() if spec.flag == flag), flag)
+    return f"“{label}: {value}”" if value else f"“{label}”"
+
+
+def format_pair(output: Path, record: Record) -> Iterator[str]:
+    """Yield the previews of a result, each with the address of its full picture for the zoom."""
+    target = output / record.target
+
+    def link(part: str) -> str:
+        path = locate_part(output, target, part)
+        return f"{FOLDER}/{path.name}" if path.is_file() else ""
+
+    full_before = link(FULL_BEFORE)
+    full_after = link(FULL_AFTER)
+    is_shown = target.suffix.lower() in BROWSER_IMAGES
+    if not full_after and is_shown and target.stat().st_size == record.bytes:  # an edit may have cropped it
+        full_after = link_result(record)
+    is_shifted = not full_before and SPECS["stabilize"].stage in record.summary  # as earlier releases stored it
+    yield '<div class="pair apart">\n' if is_shifted else '<div class="pair">\n'
+    for caption, preview, full in (("Before", link(BEFORE), full_before), ("After", link(AFTER), full_after)):
+        if preview:
+            zoom = f' data-full="{full}"' if full else ""
+            image = f'<img loading="lazy" src="{preview}"{zoom} alt="{caption}">'
+            yield f'<figure class="{caption.lower()}">{image}<figcaption>{caption}</figcaption></figure>\n'
+    yield "</div>\n"
+
+
+def link_result(record: Record) -> str:
+    return f"./{quote(os.fsencode(record.target))}"
