@@ -50,7 +50,7 @@ RULES = {
     "recurrence-ghosts": Rule(
         ["image_core.networks.compact.step.drop_vanished"],
         lambda carried, _luma: carried,
-        "tests/video/test_vanished.py::test_a_scratch_in_grain_leaves_no_ghost",
+        "tests/osediff_video/stages/test_vanished.py::test_a_scratch_in_grain_leaves_no_ghost",
         is_in_kernel=True,
     ),
     "patterns": Rule(
@@ -61,42 +61,42 @@ RULES = {
     "sharp-video": Rule(
         ["image_core.upscalers.cascade.SHARP_SHARE"],
         1.0,
-        "tests/image_core/test_cascade_share.py::test_a_video_gets_more_of_the_generator_the_softer_it_is",
+        "tests/image_core/upscalers/test_cascade_share.py::test_a_video_gets_more_of_the_generator_the_softer_it_is",
     ),
     "texture": Rule(
         ["image_core.upscalers.chained.find_texture"],
         lambda _own, _small, luma, _denoise: np.zeros_like(luma),
-        "tests/image_core/test_faint_texture.py::test_a_chain_puts_it_where_the_source_had_it",
+        "tests/image_core/upscalers/test_faint_texture.py::test_a_chain_puts_it_where_the_source_had_it",
     ),
     "text-and-faces": Rule(
         ["image_core.upscalers.one_step.find_fragile_detail"],
         lambda _image: np.zeros((1, 1), np.float32),
-        "tests/image_core/test_small_print.py::test_what_is_hardly_enlarged_gets_all_of_it",
+        "tests/image_core/networks/test_small_print.py::test_what_is_hardly_enlarged_gets_all_of_it",
     ),
     "cross-fade-gain": Rule(
         ["osediff_video.stages.temporal.carry.MOST_GAIN"],
         1.0,
-        "tests/video/test_detail_every.py::test_invented_texture_does_not_pulse",
+        "tests/osediff_video/stages/test_detail_every.py::test_invented_texture_does_not_pulse",
     ),
     "hold-still": Rule(
         ["osediff_video.stages.temporal.blend.hold_still"],
         lambda match, _difference, strength: Match(match.flow, strength * match.confidence),
-        "tests/video/test_blend.py::test_the_still_blend_keeps_a_background_that_the_model_makes_shimmer",
+        "tests/osediff_video/stages/test_blend.py::test_the_still_blend_keeps_a_background_that_the_model_makes_shimmer",
     ),
     "limit-lag": Rule(
         ["osediff_video.stages.temporal.blend.limit_lag"],
         np.ones_like,
-        "tests/video/test_blend.py::test_a_faded_title_leaves_no_ghost",
+        "tests/osediff_video/stages/test_blend.py::test_a_faded_title_leaves_no_ghost",
     ),
     "blend-ghosts": Rule(
         ["osediff_video.stages.temporal.blend.drop_vanished"],
         lambda weight, _lag, _own: weight,
-        "tests/video/test_vanished.py::test_a_scratch_in_grain_leaves_no_ghost",
+        "tests/osediff_video/stages/test_vanished.py::test_a_scratch_in_grain_leaves_no_ghost",
     ),
     "limit-light": Rule(
         ["osediff_video.stages.temporal.blend.LIGHT_LIMIT"],
         np.inf,
-        "tests/video/test_blend.py::test_a_firm_blend_follows_a_fade",
+        "tests/osediff_video/stages/test_blend.py::test_a_firm_blend_follows_a_fade",
     ),
     "guard": Rule(
         ["osediff_video.stages.guard.stage.Guard.run"],

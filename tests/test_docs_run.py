@@ -20,9 +20,9 @@ from image_core.models import catalogue
 from image_core.models.download import faces
 from image_core.models.download.community import write_bundle
 from image_core.networks.community.catalogue import entries
-from tests.commands.test_restore_again import keep_both
-from tests.image_core.test_models import published  # noqa: F401 - a fixture
-from tests.image_core.test_tiny_decoder import write_tiny
+from tests.cli.test_restore_again import keep_both
+from tests.image_core.models.test_models import published  # noqa: F401 - a fixture
+from tests.image_core.models.test_tiny_decoder import write_tiny
 from tests.support.community_models import compact, write_model, write_onnx
 from tests.support.media_files import sample_image, write_video
 from tests.support.pairs import draw_picture, reduce_picture, save_picture, to_bytes, write_pairs
@@ -41,10 +41,10 @@ ADDED = {
     "finetune": "--minutes 0.01",
 }
 NOT_RUN = {
-    r"^gui": "serves until it is interrupted, or writes to the desktop: see tests/page",
-    r"--cluster|--workers": "needs Ray: see tests/farm",
-    r"^models pull (?!sd21|adcsr|pisa-sr)": "downloads from the model's author: see tests/image_core/test_catalogue.py",
-    r"^bench": "takes minutes: see tests/commands/test_bench.py",
+    r"^gui": "serves until it is interrupted, or writes to the desktop: see tests/web_ui",
+    r"--cluster|--workers": "needs Ray: see tests/osediff_video/workflow/cluster",
+    r"^models pull (?!sd21|adcsr|pisa-sr)": "downloads: see tests/image_core/models/test_catalogue.py",
+    r"^bench": "takes minutes: see tests/cli/test_bench.py",
     r"^eval .*--(paper|also)": "downloads the weights of its metrics",
     r"^train (?!lite-one-stage)": "needs data sets or earlier stages: see tests/train",
     r"--model my-osediff": "needs the fine-tuned model: see tests/train/test_guide.py",

@@ -10,7 +10,7 @@ import cv2
 import pytest
 import torch
 
-from tests.image_core.test_real_vae import BUILDING, ROOT, base  # noqa: F401 - a fixture
+from tests.image_core.upscalers.test_real_vae import BUILDING, ROOT, base  # noqa: F401 - a fixture
 from tests.support.full_size import write_full_networks, write_full_weights
 from tests.support.media_files import read
 from tests.support.pans import lossless_video

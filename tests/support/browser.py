@@ -48,7 +48,7 @@ def serving(films, home, slower_s=0.0, port=0):
     """Run the page as a process of its own; give its address and the process."""
     environment = os.environ | {"PYTHONPATH": str(ROOT), "XDG_STATE_HOME": str(home), "XDG_CACHE_HOME": str(home)}
     environment["XDG_CONFIG_HOME"] = str(home)
-    words = [sys.executable, "-m", "tests.support.page_server", films, home / "outside", slower_s, port]
+    words = [sys.executable, "-m", "tests.support.web_ui_server", films, home / "outside", slower_s, port]
     with subprocess.Popen([*map(str, words)], env=environment, cwd=ROOT, stdout=subprocess.PIPE, text=True) as process:
         try:
             yield process.stdout.readline().strip(), process

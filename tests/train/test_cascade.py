@@ -22,7 +22,7 @@ from osediff_video.flow.warp import resize_flow
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import plan_video
 from osediff_video.stages.upscale.stage import Detail
-from tests.image_core.test_small_print import letters
+from tests.image_core.networks.test_small_print import letters
 from tests.support.tiny_compact import pan, write_clip
 from tests.support.train_recipes import ROOT, tiny_plain_cascade
 from train.data.shots.doubled import KEPT_FRAMES

@@ -3,8 +3,8 @@
 import pytest
 
 from image_core.bundle import inherit_description, read_bundle
-from tests.commands.test_cli import run
-from tests.image_core.test_description import copy_of
+from tests.cli.test_cli import run
+from tests.image_core.bundle.test_description import copy_of
 from tests.support.train_recipes import write_images
 
 pytestmark = pytest.mark.integration

@@ -9,7 +9,7 @@ import torch
 from PIL import Image
 
 from image_core.errors import CheckpointError, RecipeError
-from tests.image_core.test_models import command, published  # noqa: F401 - a fixture
+from tests.image_core.models.test_models import command, published  # noqa: F401 - a fixture
 from tests.support.train_recipes import write_images
 from tests.support.training_runs import quiet
 from tests.test_docs import DOCS, blocks, commands_of, read

@@ -8,8 +8,8 @@ from image_core.errors import CheckpointError
 from image_core.images import to_tensor
 from image_core.models.download import vgg16
 from image_core.storage.files import sha256
+from tests.osediff_video import test_chain as runs
 from tests.support.photographs import draw_photograph
-from tests.video import test_chain as runs
 from train.losses.fast_lpips import accelerated
 from train.preflight import check_lpips
 from train.settings.losses import LossConfig

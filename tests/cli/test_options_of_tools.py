@@ -1,0 +1,154 @@
+"""Every option of `models`, `train`, `finetune` and `eval` reaches the library."""
+
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from cli.eval import tell
+from cli.main import cli
+from image_core.errors import OseDiffError
+from osediff_video.metrics.table import Table
+from tests.support.recorded_calls import OPTIONS, Row, difference, invoke, recorder
+
+
+def test_an_exported_model_goes_where_it_is_asked_for(monkeypatch, tmp_path):
+    calls = {}
+    monkeypatch.setattr("image_core.models.onnx_file.export", recorder(calls, "export", ("bundle", "output")))
+    invoke("models", "export", "lite", "--output", tmp_path / "a.onnx", code=0)
+    assert calls["export.output"] == tmp_path / "a.onnx"
+
+
+INGREDIENTS = ("base", "weights", "vae", "tokenizer", "tagger", "dape", "tiny-decoder")
+
+
+MODELS = {
+    "models pull": (
+        ["models", "pull", "sd21"],
+        {
+            "--tagger": Row(["--tagger"], {"call.tagger": True}),
+            "--offline": Row(["--offline"], {"call.offline": True}),
+            "--output": Row(["--output", "here"], {"call.target": Path("here")}),
+            "--merge": Row(["--merge"], {"call.merge": True}),
+            "--prompt": Row(["--prompt", "a", "--prompt", "b"], {"call.prompts": ("a", "b")}),
+        },
+    ),
+    "models import": (
+        ["models", "import", "--base", "b", "--weights", "w"],
+        {
+            f"--{part}": Row([f"--{part}", "X"], {f"call.parts.{part.replace('-', '_')}": Path("X")})
+            for part in INGREDIENTS
+        }
+        | {
+            "--half": Row(["--half"], {"call.half": True}),
+            "--output": Row(["--output", "here"], {"call.target": Path("here")}),
+            "--merge": Row(["--merge"], {"call.merge": True}),
+            "--prompt": Row(["--prompt", "a"], {"call.prompts": ("a",)}),
+        },
+    ),
+    "models mix": (
+        ["models", "mix", "lite", "lite", "--output", "o"],
+        {
+            "--share": Row(["--share", "0.25"], {"call.share": 0.25}),
+            "--card": Row(["--card", "card.json"], {"call.card": {"limits": "none"}}),
+            "--output": Row(["--output", "here"], {"call.target": Path("here")}),
+        },
+    ),
+}
+
+
+CALLED = {
+    "models pull": ("image_core.models.download.pull.pull", ("name", "target")),
+    "models import": ("image_core.models.importers.osediff.make_bundle", ("parts", "target")),
+    "models mix": ("image_core.models.mixing.mix_models", ("first", "second", "share", "target", "card")),
+}
+
+
+@pytest.mark.parametrize("command", MODELS)
+@pytest.mark.usefixtures("here")
+def test_every_option_of_models_reaches_the_library(command, monkeypatch):
+    words, rows = MODELS[command]
+    assert OPTIONS[command] == set(rows)
+    monkeypatch.setattr("image_core.models.importers.detect.identify_file", lambda _: ("sd21", "weights"))
+
+    def call(*more):
+        calls = {}
+        place, names = CALLED[command]
+        monkeypatch.setattr(place, recorder(calls, "call", names, ends=True))
+        invoke(*words, *more)
+        return calls
+
+    before = call()
+    for option, row in rows.items():
+        assert difference(before, call(*row.words)) == row.changes, option
+
+
+@pytest.mark.usefixtures("here")
+def test_remove_asks_unless_told(monkeypatch):
+    assert OPTIONS["models remove"] == {"--yes"}
+    calls = {}
+    remove = recorder(calls, "call", ("name",), result="gone")
+    monkeypatch.setattr("image_core.models.catalogue.remove_model", remove)
+    CliRunner().invoke(cli, ["models", "remove", "x"], input="n\n")
+    assert not calls
+    invoke("models", "remove", "x", "--yes", code=0)
+    assert calls == {"call.name": "x"}
+
+
+def test_every_option_of_train_reaches_the_library(here, monkeypatch):
+    recipe = here / "r.toml"
+    recipe.write_text('name = "r"\n[data]\nfolder = "."\n[loop]\nsteps = 7\n')
+
+    def call(*words):
+        calls = {}
+
+        def train_runs(runs, report, minutes, activity):  # noqa: ARG001
+            calls.update(folder=runs[-1].folder, steps=runs[-1].recipe.loop.steps, minutes=minutes)
+            return [(run, run.recipe.loop.steps) for run in runs]
+
+        monkeypatch.setattr("train.runs.train_runs", train_runs)
+        monkeypatch.setattr("train.check.check", lambda runs, _: [f"checked {len(runs)}"])
+        monkeypatch.setattr("train.export.check_export", recorder(calls, "check", ("recipe", "path")))
+        export = recorder(calls, "export", ("run", "recipe", "path", "commit", "card"), result="there")
+        monkeypatch.setattr("train.export.export_run", export)
+        calls["said"] = invoke("train", recipe, *words, code=0)
+        return calls
+
+    assert OPTIONS["train"] == {"--output", "--set", "--minutes", "--check", "--export", "--commit", "--card"}
+    before = call()
+    assert before["steps"] == 7 and before["minutes"] == float("inf") and before["folder"] == Path("runs/r")
+    assert call("--set", "loop.steps=9")["steps"] == 9
+    assert call("--minutes", "2.5")["minutes"] == 2.5
+    assert call("--output", "OUT")["folder"] == Path("OUT")
+    checked = call("--check")
+    assert "checked 1" in checked["said"] and "steps" not in checked
+    exported = call("--export", "B", "--commit", "abc", "--card", "card.json")
+    assert exported["check.path"] == exported["export.path"] == Path("B")
+    assert exported["export.commit"] == "abc" and exported["export.card"] == {"limits": "none"}
+    plain = call("--export", "B")
+    assert plain["export.commit"] == "" and plain["export.card"] is None
+
+
+@pytest.mark.usefixtures("here")
+def test_every_option_of_finetune_reaches_the_library(monkeypatch):
+    def stop(high, output, **more):
+        raise OseDiffError(f"{high} {output} {more['low']} {more['model']} {more['minutes']} {more['device']}")
+
+    monkeypatch.setattr("train.finetune.finetune", stop)
+    assert OPTIONS["finetune"] == {"--output", "--low", "--model", "--minutes", "--device"}
+    assert "A B None None 10.0 auto" in invoke("finetune", "A", "-o", "B", code=1)
+    words = ("--low", "C", "--model", "fast", "--minutes", "2.5", "--device", "mps")
+    assert "A B C fast 2.5 mps" in invoke("finetune", "A", "-o", "B", *words, code=1)
+
+
+def test_no_option_of_eval_is_left_out():
+    """tests/osediff_video/metrics/test_evaluation.py and test_metrics.py check what each one does to the scores."""
+    tested = {"--json", "--csv", "--overwrite", "--paper", "--also", "--lpips", "--niqe", "--flow", "--text"}
+    assert OPTIONS["eval"] == tested
+
+
+def test_one_reason_is_told_once(capsys):
+    why = "pyiqa is not installed"
+    missing = {"lpips": "no weights", "niqe": f"the metric niqe: {why}", "fid": f"the metric fid: {why}"}
+    tell(Table({}, {}, missing=missing), False)
+    assert capsys.readouterr().err.splitlines() == ["without lpips: no weights", f"without niqe, fid: {why}"]
