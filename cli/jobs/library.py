@@ -41,7 +41,7 @@ class Library:
 
 def note_flat_folders(folders: set[Path]) -> None:
     """Report folders in which a media server would list a result as a second film."""
-    from osediff_video.workflow.batch.media_server import groups_versions
+    from osediff_video.workflow.batch.library import groups_versions
 
     if flat := sorted(str(folder) for folder in folders if folder.is_dir() and not groups_versions(folder)):
         say(

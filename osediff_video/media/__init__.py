@@ -1,1 +1,1 @@
-"""Contain all of PyAV: files in, frames out; frames in, files out."""
+"""Read and write video files with PyAV."""

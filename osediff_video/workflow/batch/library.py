@@ -1,4 +1,4 @@
-"""Choose what of a whole library is made, name versions as media servers do, and let other programs go first."""
+"""Choose the videos of a library, name their versions by the rules of Jellyfin, and let other programs go first."""
 
 import os
 import re
@@ -13,6 +13,7 @@ from pathlib import Path
 import psutil
 
 from image_core.errors import MediaError, OseDiffError
+from osediff_video.files.suffixes import is_video
 from osediff_video.files.target import result_name
 from osediff_video.job.finished import find_finished
 from osediff_video.job.folder import job_folder
@@ -24,12 +25,18 @@ from osediff_video.planning.output_format import output_size
 from osediff_video.sources.aspect import with_aspect
 from osediff_video.sources.cropping import choose_window, cropped_info
 from osediff_video.types import VideoInfo
-from osediff_video.workflow.batch.media_server import split_mark
 from osediff_video.workflow.batch.task import Task
 
 SUBTITLES = (".srt", ".ass", ".ssa", ".vtt", ".sub", ".idx", ".sup", ".smi")
 SIZE_LABEL = re.compile(r" - \d{2,4}[pi]$")
 NICE = 15
+
+EXTRA = re.compile(
+    r"(?:(?:^|[-._ ])(?:trailer|sample)|-(?:scene|clip|interview|behindthescenes|deleted(?:scene)?|featurette|short"
+    r"|extra|other))$",
+    re.IGNORECASE,
+)
+PART = re.compile(r"(?:[ _.-]+|(?<=[])}]))[(\[]?(?:cd|dvd|part|pt|dis[ck])[ _.-]*(?:\d+|[a-d])[)\]]?$", re.IGNORECASE)
 
 
 def is_made(path: Path) -> bool:
@@ -127,3 +134,19 @@ def stay_behind_others() -> None:
             os.setpriority(os.PRIO_PROCESS, 0, NICE)
     with suppress(psutil.Error, OSError, AttributeError):  # macOS has none for disks
         process.ionice(psutil.IOPRIO_VERYLOW if os.name == "nt" else psutil.IOPRIO_CLASS_IDLE)
+
+
+def split_mark(video: Path) -> tuple[str, str]:
+    """Split the name of a video into its title and a mark such as "-trailer" or " cd1", which counts only when last."""
+    folder, stem = video.absolute().parent.name, video.stem
+    after = len(folder) if stem.lower().startswith(folder.lower()) else 0  # "Part 2" may belong to the film's title
+    found = EXTRA.search(stem, after) or PART.search(stem, after)
+    if found is None:
+        return stem, ""
+    return stem[: found.start()] or stem, found[0] if found[0][0] in " _.-" else f"-{found[0]}"
+
+
+def groups_versions(folder: Path) -> bool:
+    """Return whether the videos of a folder are grouped: all names but those of extras begin with the folder's."""
+    names = [path.stem.lower() for path in folder.iterdir() if is_video(path) and not path.name.startswith(".")]
+    return all(name.startswith(folder.absolute().name.lower()) for name in names if not EXTRA.search(name))

@@ -1,11 +1,19 @@
-"""Judge which machines may work on the same videos, so that it does not matter which of them makes a segment."""
+"""Judge which machines may work on the same videos: they need the same program, and must compute the same bits."""
 
+import functools
+import hashlib
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from importlib import metadata
+from pathlib import Path
 from typing import Any
 
 COMPUTES = ("device", "torch", "opencv", "av", "kernel", "processor", "architecture", "model")
 """What decides bits and has to be the same on all machines. A model that runs without torch names only some."""
+
+ROOT = Path(__file__).parents[3]
+PACKAGES = ("image_core", "osediff_video")
+"""What a worker runs."""
 
 
 @dataclass
@@ -49,3 +57,17 @@ class Machines:
 def release(version: str) -> str:
     """Return a version of torch without its build, which differs between a CPU and a GPU."""
     return version.partition("+")[0]
+
+
+@functools.cache
+def identify_program() -> str:
+    """Return the version of this program, with the beginning of the SHA-256 of all its code."""
+    digest = hashlib.sha256()
+    for package in PACKAGES:
+        for path in sorted((ROOT / package).rglob("*.py")):
+            digest.update(path.relative_to(ROOT).as_posix().encode() + path.read_bytes())
+    try:
+        version = metadata.version("osediff-video")
+    except metadata.PackageNotFoundError:  # run from a folder of sources
+        version = "unknown"
+    return f"{version} ({digest.hexdigest()[:8]})"

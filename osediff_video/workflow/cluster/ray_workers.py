@@ -23,8 +23,8 @@ from image_core.device.silence import silence
 from image_core.errors import OutputError
 from image_core.models.catalogue import EMBEDDED, find_model, pinned_name, resolve_tier
 from image_core.storage.files import sha256
+from osediff_video.workflow.cluster.machines import identify_program
 from osediff_video.workflow.cluster.options import CORES_EACH, FarmOptions, check_address
-from osediff_video.workflow.cluster.program import identify_program
 from osediff_video.workflow.cluster.worker import CHUNK_BYTES, ModelChoice, Worker
 
 STORE_BYTES = 200 << 20
