@@ -135,7 +135,8 @@ LAYERS = {
     "osediff_video": [
         "files types options prefetch search_path",
         "flow color metadata stage",
-        "images shots warmup",
+        "shots warmup",
+        "images",
         "media metrics",
         "sources planes",
         "stages migrations",

@@ -130,6 +130,6 @@ def test_half_precision_keeps_the_last_layer_in_float32(generator):
 
 
 def test_modules_that_import_nothing_heavy():
-    for name in ("options", "errors"):
+    for name in ("options/upscale", "errors"):
         source = (Path(__file__).parents[3] / "image_core" / f"{name}.py").read_text()
         assert "import torch" not in source and "import numpy" not in source
