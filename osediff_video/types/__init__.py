@@ -1,5 +1,6 @@
 """Define what travels between the stages: facts about a video, and its frames."""
 
+import math
 import zlib
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
@@ -107,6 +108,9 @@ class VideoInfo:
         return self.sample_aspect_ratio * self.width / self.height
 
 
+SERIOUS_LOSS_S = 1.0
+
+
 @dataclass
 class Faults:
     """Record what was wrong with a source; filled while its frames are read.
@@ -119,6 +123,8 @@ class Faults:
     changes: sentences on properties that changed in mid-video.
     cut_short: why reading ended before the end, or None.
     corrupt_s: seconds from the first frame at which the file lacks data, so that frames may be missing.
+    lost_s: seconds of video that are missing or replaced by the last good frame, up to where reading ended.
+    unread_s: seconds of video after the point where it was cut short; None where the file does not say.
     """
 
     repeated: list[int] = field(default_factory=list)
@@ -129,17 +135,37 @@ class Faults:
     changes: list[str] = field(default_factory=list)
     cut_short: str | None = None
     corrupt_s: list[float] = field(default_factory=list)
+    lost_s: float = 0.0
+    unread_s: float | None = None
 
     def __bool__(self) -> bool:
         return self != Faults()
 
     @property
+    def total_lost_s(self) -> float:
+        """Return the seconds of video that are known to be lost."""
+        return self.lost_s + (self.unread_s or 0)
+
+    @property
+    def is_partial(self) -> bool:
+        """Return whether any video of the source is missing from the result, or reading ended early."""
+        return bool(self.cut_short or self.lost_s or self.lost or self.repeated)
+
+    @property
+    def is_serious(self) -> bool:
+        """Return whether a second or more of video is lost, or an unknown amount."""
+        is_unknown = self.cut_short is not None and self.unread_s is None
+        return is_unknown or self.total_lost_s >= SERIOUS_LOSS_S
+
+    @property
     def is_complete(self) -> bool:
-        """Return whether every frame of the source is in the result, or another one stands in its place."""
-        return self.cut_short is None and not self.lost
+        """Return whether the source was read to its end without serious damage."""
+        return self.cut_short is None and not self.is_serious
 
     def __str__(self) -> str:
         sentences = []
+        if self.total_lost_s:
+            sentences.append(f"{round(self.total_lost_s, 2):g} s of video are lost")
         if self.lost:
             sentences.append(
                 f"{number_of('frame', self.lost)} at the start could not be decoded: missing in the result"
@@ -162,6 +188,7 @@ class Faults:
 
     def __add__(self, other: "Faults") -> "Faults":
         """Combine the faults of two sources that are shown in one."""
+        unread = [faults.unread_s for faults in (self, other) if faults.cut_short]
         return Faults(
             self.repeated + other.repeated,
             self.lost + other.lost,
@@ -171,6 +198,8 @@ class Faults:
             self.changes + other.changes,
             self.cut_short or other.cut_short,
             self.corrupt_s + other.corrupt_s,
+            max(self.lost_s, other.lost_s),
+            max(unread, key=lambda seconds: math.inf if seconds is None else seconds, default=None),
         )
 
 
