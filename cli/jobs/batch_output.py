@@ -226,7 +226,7 @@ class PlanPrinter(Printer):
             write(f"{task.source}: {outcome.state}: {explain_failure(outcome).removeprefix(f'{task.source}: ')}")
 
     def show_summary(self, waiting: str = "") -> None:  # noqa: ARG002 - a plan never waits
-        from osediff_video.workflow.batch.room import measure_free_bytes
+        from osediff_video.planning.room import measure_free_bytes
 
         free_bytes = measure_free_bytes(self.folder)
         if self.as_json:

@@ -1,4 +1,4 @@
-"""Estimate the time and the size of a result. `benchmarks.estimates` compares them with real jobs."""
+"""Estimate the time of a job. `benchmarks.estimates` compares it with real jobs."""
 
 import copy
 import math
@@ -6,7 +6,6 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from fractions import Fraction
-from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
@@ -46,14 +45,6 @@ FLOW_S = 0.15e-6  # of the source, as the next
 DEINTERLACE_S = 0.5e-6
 REPAIR_S = {"deflicker": 0.3e-6, "despot": 0.4e-6, "stabilize": 0.7e-6}
 INTERPOLATE_S = 0.45e-6  # of a new frame
-
-VIDEO_BYTES = 0.02  # for each output pixel at the next CRF
-USUAL_CRF = 18
-AUDIO_BYTES_PER_S = 24_000
-INTRA_CODECS = ("ffv1", "prores_ks", "png", "qtrle")
-INTRA_BYTES = 0.5  # also of an image sequence and a GIF
-LOSSY_BYTES = 0.2
-LOSSLESS_BYTES = 1.0
 
 
 def estimate_job(plan: VideoPlan, model: Upscaler, frames: int, frame_s: float) -> float:
@@ -190,21 +181,3 @@ def estimate_other_stages(plan: VideoPlan, model: Upscaler) -> float:
     written = float(options.slowdown * plan.encoder.rate / plan.info.frame_rate)
     output_s = written * OUTPUT_S + max(0, written - 1) * INTERPOLATE_S
     return plan.info.height * plan.info.width * pixel_s + plan.height * plan.width * output_s
-
-
-def estimate_image_bytes(size: Size, target: Path) -> int:
-    is_lossy = target.suffix.lower() in (".jpg", ".jpeg", ".webp", ".avif")
-    return round(math.prod(size) * (LOSSY_BYTES if is_lossy else LOSSLESS_BYTES))
-
-
-def estimate_video_bytes(plan: VideoPlan) -> int:
-    frames = plan.output_frames(plan.info.frame_count_estimate) or 0
-    duration_s = float(frames / plan.encoder.rate)
-    audio = duration_s * AUDIO_BYTES_PER_S * sum(stream.kind == "audio" for stream in plan.streams)
-    if plan.encoder.bitrate:
-        return round(duration_s * plan.encoder.bitrate / 8 + audio)
-    pixels = frames * plan.width * plan.height
-    if not plan.is_video or plan.encoder.codec in INTRA_CODECS:
-        return round(pixels * INTRA_BYTES + audio)
-    crf = float(dict(plan.encoder.options).get("crf", USUAL_CRF)) if "26" in plan.encoder.codec else USUAL_CRF
-    return round(pixels * VIDEO_BYTES * 2 ** ((USUAL_CRF - crf) / 6) + audio)

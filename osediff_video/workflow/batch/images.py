@@ -20,9 +20,9 @@ from osediff_video.job.finalize import copy_date
 from osediff_video.job.identity import stamp_of
 from osediff_video.job.place_image import writing_beside
 from osediff_video.job.stopwatch import Stopwatch
+from osediff_video.planning.estimate import estimate_image_bytes
 from osediff_video.planning.output_format import output_size
 from osediff_video.types.progress import QUICK_IMAGE_S, Progress
-from osediff_video.workflow.batch.estimate import estimate_image_bytes
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.planning import read_image_size

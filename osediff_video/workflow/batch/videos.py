@@ -12,19 +12,19 @@ from osediff_video.job import begin, resume
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import unfinished_frames
 from osediff_video.job.manifest import build_manifest
+from osediff_video.planning.estimate import estimate_video_bytes
 from osediff_video.planning.plan import VideoPlan, deciding_factor, plan_opened, plan_video
+from osediff_video.planning.room import check_file_size
 from osediff_video.run.frame_trial import estimate_sequence, warn_of_room
 from osediff_video.run.video import Result
 from osediff_video.stages.clips import describe_clips
 from osediff_video.types.progress import Progress
-from osediff_video.workflow.batch.estimate import estimate_video_bytes
 from osediff_video.workflow.batch.hours import Hours
 from osediff_video.workflow.batch.library import copy_subtitles
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.planning import Opened
 from osediff_video.workflow.batch.records import Records
-from osediff_video.workflow.batch.room import check_file_size
 from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
 from osediff_video.workflow.batch.verdicts import Verdicts
 

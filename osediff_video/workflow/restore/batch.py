@@ -14,11 +14,11 @@ from image_core.reporting.activity import doing
 from osediff_video.chain import list_image_stages
 from osediff_video.files.suffixes import is_photo, is_video
 from osediff_video.files.target import find_existing
+from osediff_video.planning.room import measure_free_bytes
 from osediff_video.planning.source import judge_source
 from osediff_video.types.progress import Progress
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.restore_item import RestoreItem, RestoreResult
-from osediff_video.workflow.batch.room import measure_free_bytes
 from osediff_video.workflow.batch.task import Task
 from osediff_video.workflow.restore.files import choose_output, find_sources, list_paths
 from osediff_video.workflow.restore.records import find_output
