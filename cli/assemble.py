@@ -27,13 +27,13 @@ def assemble(target: Path, source: Path | None, overwrite: bool, as_json: bool) 
     """
     from cli.jobs.progress import create_video_printer
     from osediff_video.workflow.batch.task import Outcome, Task
-    from osediff_video.workflow.batch.videos import complete_video
+    from osediff_video.workflow.batch.videos import judge_result
     from osediff_video.workflow.cluster.assemble import assemble_job
 
     task = Task(source or target, target)
     printer = create_video_printer(task.source, as_json)
     result = assemble_job(target, source=source, overwrite=overwrite, progress=partial(printer.show_progress, task))
-    outcome = complete_video(Outcome(task, "planned"), result)
+    outcome = judge_result(Outcome(task, "planned"), result)
     printer.show_outcome(outcome)
     if outcome.state == "failed":
         raise SystemExit(1)

@@ -47,13 +47,13 @@ def compare(first: Path, second: Path, output: Path | None, layout: Layout, over
 
     if images:
         from osediff_video.images.image_file import ImageFile, read_image
-        from osediff_video.job.place_image import place_image
+        from osediff_video.job.image_result import place_image
         from osediff_video.sources.comparison import compose
 
         for source in (first, second):
             check_image_target(source, target, overwrite)
         both = compose(read_image(first).flattened, read_image(second).flattened, layout)
-        for note in place_image(target, ImageFile(both), overwrite, is_named=target == output):
+        for note in place_image(target, ImageFile(both), overwrite):
             say(f"note: {note}")
         write(target)
         return
@@ -62,14 +62,12 @@ def compare(first: Path, second: Path, output: Path | None, layout: Layout, over
 
     from cli.jobs.progress import VideoPrinter
     from image_core.upscalers.lanczos import Lanczos
-    from osediff_video.job.edits import keep_edits
     from osediff_video.planning.plan import plan_opened
-    from osediff_video.run.video import upscale_planned
+    from osediff_video.run.video import require_verified, run_plan
     from osediff_video.sources.comparison import open_comparison
 
     printer = VideoPrinter(second)
     order = Order(second, target, 1.0, how, overwrite=overwrite)
     plan = plan_opened(open_comparison(first, second, layout), order, sources=(first, second))
     progress = partial(printer.show_progress, Task(second, target))
-    keep = partial(keep_edits, is_named=target == output)
-    printer.print_result(upscale_planned(plan, Lanczos(), progress=progress, keep=keep))
+    printer.print_result(require_verified(run_plan(plan, Lanczos(), progress)))

@@ -83,13 +83,10 @@ def image(sources: tuple[str, ...], output: Path | None, dry_run: bool, as_json:
         check_maps(tasks, maps, several)
     models = create_models(values)
 
-    from osediff_video.workflow.batch.records import Records, UserRecords
     from osediff_video.workflow.batch.runner import Runner
 
-    # the records know neither of these two options
-    records = Records() if settings.as_published or maps else UserRecords()
     printer = PlanPrinter(as_json) if dry_run else ImagePrinter(as_json, is_alone=len(tasks) == 1)
-    runner = Runner(models, printer, records=records, on_done=values["on_done"])
+    runner = Runner(models, printer, on_done=values["on_done"])
     try:
         if dry_run:
             runner.plan_all(tasks)
@@ -135,7 +132,7 @@ def list_tasks(
     pairs = [(path, image_target(path, output, label, several, below, kind)) for path, below in found]
     settings = replace(settings, creates_folder=several or is_folder)
     pairs = without_results(told_apart(pairs, "images"))
-    return [replace(settings, source=path, target=target, is_named=target == output) for path, target in pairs]
+    return [replace(settings, source=path, target=target) for path, target in pairs]
 
 
 def published_wish(

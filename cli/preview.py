@@ -73,7 +73,6 @@ def preview(
         open_source(source, options)  # which knows animations, and refuses one image
 
     from cli.jobs.progress import VideoPrinter
-    from osediff_video.job.edits import keep_edits
     from osediff_video.planning.plan import plan_opened
     from osediff_video.sources.comparison import open_comparison
     from osediff_video.workflow.batch.videos import describe_plan
@@ -85,7 +84,7 @@ def preview(
     printer = VideoPrinter(source)
     progress = partial(printer.show_progress, task)
 
-    def show_plan(plan: "VideoPlan") -> None:
+    def show_plan(plan: "VideoPlan", _: object) -> None:
         printer.print_headline(describe_plan(task, plan, upscaler))
 
     with tempfile.TemporaryDirectory(dir=split_pattern(target)[0].absolute().parent, prefix=".preview.") as folder:
@@ -94,7 +93,7 @@ def preview(
         printer.end()
         order = Order(file, target, 1.0, how, overwrite=overwrite, restart=True)
         plan = plan_opened(open_comparison(source, file, "side", sample.part), order, sources=(source,))
-        result = run_side_job("writing the comparison", plan, keep=partial(keep_edits, is_named=target == output))
+        result = run_side_job("writing the comparison", plan)
     for note in result.notes[len(plan.notes) :]:
         printer.print_note(note)
     tell_sample(sample, target)

@@ -88,7 +88,6 @@ def upscale(
 
     tasks = library.name_results(tasks, output)
     check_maps(tasks, may_exist=segments is not None, creates=not dry_run)
-    tasks = [replace(task, is_named=task.target == output) for task in tasks]
     printer = Printer(as_json, is_alone=len(tasks) == 1) if farm is None else FarmPrinter(as_json, tasks)
     if dry_run:
         printer = PlanPrinter(as_json)

@@ -52,17 +52,13 @@ def watch(
     settings = replace(read_settings(values), creates_folder=True)
     models = create_models(values)
 
-    from osediff_video.workflow.batch.records import UserRecords
     from osediff_video.workflow.batch.runner import Runner
     from osediff_video.workflow.batch.watch import check_watched, complete_files
 
     check_watched(folder, output)
     create_folder(output)
     printer = WatchPrinter()
-    records = UserRecords(trusts_dates=True)
-    runner = Runner(
-        models, printer, records=records, only_below=library.only_below, between=library.between, on_done=on_done
-    )
+    runner = Runner(models, printer, only_below=library.only_below, between=library.between, on_done=on_done)
     runner.load_model(settings)  # a missing model is reported now, not when a file arrives
     say(f"{folder}: watched; results go to {output}")
     try:
@@ -78,8 +74,7 @@ def watch(
 
 def name_task(source: Path, folder: Path, settings: Task, library: Library) -> Task:
     """Return the task of a file that has arrived. folder: of its result."""
-    from osediff_video.job.finished import is_made_of
-    from osediff_video.job.made_images import find_made_image
+    from osediff_video.job.result_store import is_made_of
     from osediff_video.workflow.batch.library import name_version
 
     is_image = kind_of(source) == "image"
@@ -91,7 +86,7 @@ def name_task(source: Path, folder: Path, settings: Task, library: Library) -> T
     def is_taken(target: Path) -> bool:
         """Return whether the name may be another file's; a result keeps its name when a namesake arrives."""
         with suppress(OseDiffError, OSError):  # the job names a source that is gone
-            if find_made_image(source, target) if is_image else is_made_of(target, source):
+            if is_made_of(target, source):
                 return False
         return has_namesake(source, name_result)
 

@@ -27,7 +27,7 @@ from tests.support.media_files import sample_image, write_video
 ROOT = Path(__file__).parents[1]
 RELEASES = ROOT / "tests" / "releases"
 
-REMOVED = ("--fast", "detection", "former_choices", "pattern", "pictures", "treatment", "upright")
+REMOVED = ("--fast", "detection", "former_choices", "is_named", "pattern", "pictures", "treatment", "upright")
 """Names that the manual of 0.11.0 shows and that are gone. The changelog gives the upgrade step of each."""
 
 

@@ -1,7 +1,6 @@
 """Connect a command to the library's batch runner: its settings, its model, and the command for one of its files."""
 
 from collections.abc import Sequence
-from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -45,13 +44,7 @@ def explain_failure(outcome: Outcome) -> str:
     """Return the reason, and the command that replaces only this result if that is what it takes."""
     if not outcome.is_blocked:
         return outcome.reason
-
-    from osediff_video.workflow.batch.records import Records
-
     task = outcome.task
-    with suppress(OSError):
-        if not task.is_named and Records().recognise(task) == "unknown":  # naming it would replace it, edited or not
-            return f"{outcome.reason}, and is no known result; move it away, or add --overwrite, which moves it aside"
     words = ["osediff-video", "image" if task.is_image else "upscale", str(task.source), "-o", str(task.target)]
     return f"{outcome.reason}; to replace it: {join_arguments([*words, *list_typed_options(task), '--overwrite'])}"
 

@@ -43,7 +43,7 @@ class RestorePrinter(Listener):
             return
         planned = self.get_current()
         if planned is None or planned.source != item.source:  # finished earlier
-            if item.state == "failed":
+            if item.state == "failed" and not item.is_damaged:  # the plan has said that
                 say(f"{item.name}: failed: {item.summary}")
             return
         self.video = None

@@ -156,7 +156,7 @@ def holds_images(folder: Path, output: Path | None = None) -> bool:
     if output is None or not ending(output):
         return not any(videos)
 
-    from osediff_video.job.finished import is_made_of
+    from osediff_video.job.result_store import is_made_of
 
     return all(video.resolve() == output.resolve() or is_made_of(video, folder) for video in videos)
 

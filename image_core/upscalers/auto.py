@@ -37,6 +37,7 @@ class AutoUpscaler(Upscaler):
     """
 
     is_automatic = True
+    has_user_code = False
 
     def __init__(self, candidates: Candidates, options: UpscaleOptions, any_factor: bool) -> None:
         expected = candidates.choose(options, 1.0 if any_factor else options.scale, announce=not any_factor)

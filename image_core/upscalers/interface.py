@@ -190,6 +190,8 @@ class Upscaler:
     minutes_per_megapixel = 0.0
     """The estimated time of a large model on this CPU; 0 for other models and devices."""
     uses_torch = True
+    has_user_code = True
+    """Whether it runs code from outside this package, which may be edited between two jobs."""
     prompter: "Prompter | None" = None
 
     def __init__(

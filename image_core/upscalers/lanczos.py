@@ -16,6 +16,7 @@ class Lanczos(Upscaler):
     """Resize RGB images. A video's planes go through a stage of their own, without a conversion."""
 
     uses_torch = has_detail = False
+    has_user_code = False
 
     def __init__(self, options: UpscaleOptions | None = None, report: Callable[[str], None] = lambda _: None) -> None:
         super().__init__(options or UpscaleOptions(1), Planner("cpu", bytes_per_pixel=1), "none", "Lanczos", report)

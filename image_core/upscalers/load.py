@@ -64,6 +64,7 @@ def load_bundle(
     upscaler.defaults, upscaler.guarded, upscaler.grain = bundle.config.defaults, kind.guarded, bundle.config.grain
     upscaler.deinterlacer = bundle.config.deinterlacer
     upscaler.has_fidelity = kind.has_fidelity
+    upscaler.has_user_code = not kind.module.startswith("image_core.")
     upscaler.declared = capabilities
     if bundle.config.prefilter:
         upscaler.carries_detail = True

@@ -44,6 +44,7 @@ class RestoredUpscaler(Upscaler):
         self.kernel = model.kernel
         self.provider = model.provider
         self.prompter = model.prompter
+        self.has_user_code = model.has_user_code
         self.has_latent = model.has_latent
         self.has_fidelity = model.has_fidelity
         self.reads_clips = model.reads_clips

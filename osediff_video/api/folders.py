@@ -4,7 +4,7 @@ from pathlib import Path
 
 from image_core.errors import MediaError
 from osediff_video.files.disc_images import refuse_disc
-from osediff_video.job.finished import is_made_of
+from osediff_video.job.result_store import is_made_of
 from osediff_video.sources.albums import is_album
 from osediff_video.sources.folder import is_visible_image
 from osediff_video.sources.kinds import list_videos

@@ -1,6 +1,7 @@
 """Upscale one image, as an array or as a file."""
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from functools import partial
 from os import PathLike
 from pathlib import Path
@@ -17,7 +18,7 @@ from image_core.upscalers.interface import Upscaler
 from osediff_video.api.errors import naming_arguments
 from osediff_video.api.loading import Backend, as_path, complete_options, load_for_job, note_default_scale
 from osediff_video.chain import list_image_stages
-from osediff_video.files.target import check_image_target, default_image_target
+from osediff_video.files.target import TargetExistsError, check_image_target, default_image_target
 from osediff_video.images.held import Held, give_image, take_image
 from osediff_video.images.image_file import ImageFile, read_image
 from osediff_video.planning.output_format import output_size
@@ -105,7 +106,10 @@ def upscale_image(
     """
     # not at the top: videos do not need these
     from osediff_video.images.restore import check_nothing_is_lost, check_size_fits, restore_file
-    from osediff_video.job.place_image import place_image
+    from osediff_video.job.ending import confirm_result
+    from osediff_video.job.image_result import begin_image_record, compare_image, hash_settings, place_image
+    from osediff_video.job.result_record import OTHER_RESULT
+    from osediff_video.job.result_store import find_record
 
     check_argument("source", source, np.ndarray | Image.Image | AnyPath)  # the decorator cannot test `ImageArray`
     settings = complete_options(model, scale, options)
@@ -139,7 +143,9 @@ def upscale_image(
         if target is None
         else as_path(target, "target")
     )
-    check_image_target(origin, output, overwrite)
+    earlier = None if overwrite else find_record(output, [origin])
+    check_image_target(origin, output, overwrite or earlier is not None)
+    new = begin_image_record(origin)
     file = read_image(origin)
     if strict:
         check_nothing_is_lost(file, output, as_published is not None)
@@ -147,8 +153,18 @@ def upscale_image(
     check_size_fits(output, shape)
     factor = factor_between(file.image.shape, shape)
     upscaler = load(factor, any_factor=bool(size), as_published=as_published is not None, source=origin)
+    new = replace(new, has_user_code=bool(stages) or upscaler.has_user_code)
+    if not (stages or as_published):
+        new = replace(new, settings=hash_settings(upscaler, size, record))
+    if earlier is not None:
+        verdict = compare_image(earlier, origin, str(new.settings), new.has_user_code)
+        if verdict == "finished":
+            confirm_result(earlier, [origin], output)
+            return output
+        if verdict != "outdated":
+            raise TargetExistsError(f"{output}: {OTHER_RESULT}")
     result, notes = make_image_file(upscaler, file, origin, output, shape, as_published, record, stages)
-    notes += place_image(output, result, overwrite, is_named=target is not None)
+    notes += place_image(output, result, overwrite or earlier is not None, new)
     if report:
         for note in notes:
             report(add_prefix(f"{origin}: ", note))

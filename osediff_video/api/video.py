@@ -5,7 +5,6 @@ from collections.abc import Callable, Generator, Iterable, Sequence
 from contextlib import closing
 from dataclasses import replace
 from fractions import Fraction
-from functools import partial
 from pathlib import Path
 
 from image_core.options.arguments import AnyPath, check_arguments
@@ -20,8 +19,6 @@ from osediff_video.chain import build_pipeline
 from osediff_video.files.suffixes import PIPE
 from osediff_video.files.target import default_target
 from osediff_video.images.held import Held
-from osediff_video.job.begin import plan_run
-from osediff_video.job.edits import keep_edits
 from osediff_video.job.resume import choose_job_model, report_clips, resumed_backend
 from osediff_video.media.writing.samples import rgb_of
 from osediff_video.options.encoding import Encoding
@@ -30,7 +27,7 @@ from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
 from osediff_video.planning.output_format import video_size
 from osediff_video.planning.plan import VideoPlan, deciding_factor, plan_pipe
-from osediff_video.run.video import Result, upscale_planned
+from osediff_video.run.video import Result, run_video
 from osediff_video.sources.arrays import ArraySource
 from osediff_video.sources.aspect import with_aspect
 from osediff_video.sources.cropping import cropped_images
@@ -72,7 +69,7 @@ def upscale(
     target: a video, an image sequence, or "-" for standard output; None is beside the source, such as in_x4.mp4.
     model: a name, a bundle folder, a community weights file, or a loaded `Upscaler` with its options.
     scale: output size / input size, 1 to 8; None is that of `options`, or the model's: 4 for auto, 2 for lite-x2.
-    overwrite: replace an existing target. An edited result is moved aside; without `target`, so is an unknown file.
+    overwrite: replace an earlier result at the target. An edited result, or any other file, is moved aside.
     progress: called after every frame, and within a clip of a model that reads clips. An exception that it raises
         cancels the job and keeps the finished segments.
     options: settings for each image. Their scale is 4 unless set; a note says so where the model has another.
@@ -109,24 +106,23 @@ def upscale(
     )
     refuse_clips(origin, output)
     order = Order(origin, output, settings.scale, encoding, video, overwrite, restart, checked_stages(stages))
-    plan, finished = plan_run(order)
     backend = Backend(device, precision, engine)
-    upscaler = load_for_job(
-        model, settings, video, deciding_factor(plan), backend, report, source=origin, target=output
-    )
-    if report and video.fps != VideoOptions.fps and not is_sequence(origin):
-        report("note: fps: without effect, it is the rate of an image sequence; interpolate raises that of a video")
-    asked = {"precision": precision, "engine": engine}
-    if not isinstance(model, Upscaler) and (how := resumed_backend(order, upscaler, asked)):
-        upscaler = load_upscaler(model, settings, device=device, report=report, **(asked | how))  # type: ignore[arg-type]
-    return upscale_planned(
-        plan,
-        upscaler,
-        finished,
-        progress=progress or (lambda _: None),
-        planned=planned or (lambda _: None),
-        keep=partial(keep_edits, is_named=target is not None),
-    )
+
+    def load_model(plan: VideoPlan) -> Upscaler:
+        factor = deciding_factor(plan)
+        upscaler = load_for_job(model, settings, video, factor, backend, report, source=origin, target=output)
+        if report and video.fps != VideoOptions.fps and not is_sequence(origin):
+            report("note: fps: without effect, it is the rate of an image sequence; interpolate raises that of a video")
+        asked = {"precision": precision, "engine": engine}
+        if not isinstance(model, Upscaler) and (how := resumed_backend(order, upscaler, asked)):
+            return load_upscaler(model, settings, device=device, report=report, **(asked | how))  # type: ignore[arg-type]
+        return upscaler
+
+    def report_plan(plan: VideoPlan, _: Upscaler) -> None:
+        if planned:
+            planned(plan)
+
+    return run_video(order, load_model, progress=progress or (lambda _: None), planned=report_plan)
 
 
 @check_arguments

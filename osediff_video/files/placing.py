@@ -3,8 +3,10 @@
 import os
 import secrets
 import shutil
+import zlib
 from collections.abc import Collection
 from contextlib import suppress
+from functools import lru_cache
 from pathlib import Path
 
 from image_core.errors import OutputError
@@ -36,6 +38,28 @@ def put_in_place(
         if isinstance(error, PermissionError) and os.name == "nt" and target.exists():
             raise OutputError(f"{target}: {IN_USE}") from error
         raise OutputError(f"{target}: cannot be put in place ({error})") from error
+
+
+def name_part(target: Path) -> Path:
+    """Return a new hidden name under which to write a file, and by which `remove_leftovers` finds it."""
+    return target.with_name(_prefix_parts(target) + secrets.token_hex(4))
+
+
+def remove_leftovers(target: Path) -> None:
+    """Remove the parts of a target that a killed process has left."""
+    with suppress(OSError):
+        for name in _list_hidden(target.absolute().parent):
+            if name.startswith(_prefix_parts(target)):
+                target.with_name(name).unlink(missing_ok=True)
+
+
+def _prefix_parts(target: Path) -> str:
+    return f".osediff-{zlib.crc32(os.fsencode(target.name)):08x}"
+
+
+@lru_cache(8)  # they are older than this process, so a folder of thousands of images is listed once
+def _list_hidden(folder: Path) -> list[str]:
+    return [path.name for path in folder.glob(".osediff-*")]
 
 
 def _place_new_file(part: Path, target: Path) -> None:

@@ -1,10 +1,10 @@
 """Read and write one image file: upright RGB of 8 or 16 bit, with everything its file says carried along."""
 
 import os
-import secrets
 import struct
 import warnings
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Literal, cast
@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 from image_core.errors import ImageError, OutputError, ReadError
 from image_core.images import get_white, resize_bicubic, to_eight_bit
 from image_core.storage.reading import retry_read
-from osediff_video.files.placing import put_in_place
+from osediff_video.files.placing import name_part, put_in_place
 from osediff_video.files.suffixes import RAW_IMAGES, is_video
 from osediff_video.images import profiles
 from osediff_video.images.conversion import (
@@ -210,14 +210,21 @@ def write_image(path: Path, image: ImageFile, *, overwrite: bool = False) -> Non
 
     What it may replace is what `put_in_place` says. Raises OutputError, also for what `fitted` would have changed.
     """
-    part = path.with_name(f".osediff.{secrets.token_hex(8)}.part")  # not longer than the name itself may be
+    with writing_beside(path, image) as part:
+        put_in_place(part, path, overwrite)
+
+
+@contextmanager
+def writing_beside(path: Path, image: ImageFile) -> Iterator[Path]:
+    """Yield a hidden file with an image for `path`, which is removed unless it is renamed. Raises OutputError."""
+    part = name_part(path)
     try:
-        with part.open("wb") as file:
+        with part.open("xb") as file:
             metadata = written_metadata(image, path.suffix)
             file.write(encode(pixels_of(image), path.suffix, image.icc, image.exif, metadata, image.sampling))
             file.flush()
             os.fsync(file.fileno())  # for frames on macOS, one `sync_folder` then flushes the drive's cache
-        put_in_place(part, path, overwrite)
+        yield part
     except (OSError, ValueError, RuntimeError, SystemError, struct.error, KeyError) as error:
         raise OutputError(f"{path}: cannot write this image: {first_line(error)}") from error
     except MemoryError as error:

@@ -4,14 +4,16 @@ from dataclasses import replace
 
 from osediff_video.files.suffixes import PIPE, job_folder, split_pattern
 from osediff_video.files.target import check_not_in_use, check_target, check_video_name
-from osediff_video.job.finished import Finished, find_finished
-from osediff_video.job.identity import is_unchanged
 from osediff_video.job.manifest import describe_options
 from osediff_video.job.other_container import read_unfinished
+from osediff_video.job.result_record import ResultRecord
+from osediff_video.job.result_store import find_record
 from osediff_video.media.writing.encoder_check import check_memory
 from osediff_video.planning.kept_names import resolve_frame_names
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import VideoPlan, plan_video
+from osediff_video.planning.room import check_file_size
+from osediff_video.sources.identity import is_unchanged
 
 SHAPING = {"deinterlace", "auto_size", "aspect"}
 """Options that the plan needs, and for which a job may have had another default or another value of its preset."""
@@ -27,20 +29,18 @@ def check_order(order: Order, creates_folder: bool = False) -> None:
     check_target(order.source, order.target, replaceable, order.encoding.frames, creates_folder, kept)
 
 
-def plan_run(order: Order) -> tuple[VideoPlan, Finished | None]:
-    """Open and plan everything.
+def plan_run(order: Order, creates_folder: bool = False) -> tuple[VideoPlan, ResultRecord | None]:
+    """Open and plan everything. creates_folder: as in `check_target`.
 
-    Returns the plan, and what an earlier run finished in the place of the target. Raises MediaError, OutputError or
+    Returns the plan, and the record of an earlier result at the target. Raises MediaError, OutputError or
     OutOfMemoryError.
     """
-    finished = find_earlier(order)
-    replaceable = order.overwrite or finished is not None
-    order = order if finished else as_begun(order)
-    plan = plan_video(replace(order, overwrite=replaceable), room=finished is None)
-    if finished is None:
-        check_not_in_use(plan.target)
-        check_memory(plan.encoder, order.encoding, plan.info.frame_count_estimate)
-    return plan, finished
+    if earlier := find_earlier(order):
+        return plan_video(replace(order, overwrite=True), room=False), earlier
+    plan = plan_video(as_begun(order), creates_folder=creates_folder)
+    check_not_in_use(plan.target)
+    check_memory(plan.encoder, order.encoding, plan.info.frame_count_estimate)
+    return replace(plan, notes=(*plan.notes, *check_file_size(plan))), None
 
 
 def as_begun(order: Order) -> Order:
@@ -52,8 +52,9 @@ def as_begun(order: Order) -> Order:
     record = read_unfinished(target, [order.source], asked)
     if record is None:
         return order
-    if not job_folder(target).exists() and not is_unchanged([order.source], record.source):
-        return order  # the job for another container has another source
+    may_be_repaired = not order.source.is_file() and job_folder(target).exists()  # see replaced_frames.py
+    if not may_be_repaired and not is_unchanged([order.source], record.source):
+        return order
     begun = record.manifest
     left = begun.left_to_preset(asked) | (set(begun.usual) & set(asked.usual))
     kept = {name: begun.settings[name] for name in left & SHAPING}
@@ -61,8 +62,8 @@ def as_begun(order: Order) -> Order:
     return replace(order, options=replace(order.options, **kept), detected=begun.detected if is_alike else None)
 
 
-def find_earlier(order: Order) -> Finished | None:
-    """Return what is finished in the place of the target, where that is not to be replaced. Raises OutputError."""
+def find_earlier(order: Order) -> ResultRecord | None:
+    """Return the record of a result at the target, unless that is to be replaced. Raises OutputError."""
     folder, _ = split_pattern(order.target)
     check_video_name(folder)  # of one that is too long the system does not say whether it is there
-    return None if order.overwrite else find_finished(folder)
+    return None if order.overwrite else find_record(folder, [order.source])

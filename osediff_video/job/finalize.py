@@ -6,20 +6,20 @@ from contextlib import suppress
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
+from typing import NamedTuple
 
 from image_core.errors import OutputError
 from image_core.reporting.activity import announce, doing
 from image_core.storage.files import flush_to_disk, sync_folder
 from image_core.storage.reading import RETRIED
-from osediff_video.files.placing import put_in_place
 from osediff_video.files.suffixes import PIPE
 from osediff_video.images.record import describe
+from osediff_video.job.content import describe_source
 from osediff_video.job.coverage import Gap, describe_gaps, find_gaps, read_source_times
-from osediff_video.job.edits import KeepEdits
-from osediff_video.job.finished import Finished, record_finished
+from osediff_video.job.ending import CompleteRecord, place_result
 from osediff_video.job.folder import Job
 from osediff_video.job.gaps import drop_gaps
-from osediff_video.job.identity import compute_signature, files_of
+from osediff_video.job.result_record import ResultRecord
 from osediff_video.job.track import Track, video_track
 from osediff_video.media.appearance import level_differences, tag_differences, time_differences
 from osediff_video.media.cut import Cut
@@ -38,6 +38,7 @@ from osediff_video.media.writing.reencode import PassProgress
 from osediff_video.media.writing.segment import Segment
 from osediff_video.media.writing.subtitle_files import write_subtitle_files
 from osediff_video.planning.plan import VideoPlan
+from osediff_video.sources.identity import files_of
 from osediff_video.sources.sampling import find_sampling
 from osediff_video.types import Faults, Jump, number_of
 
@@ -47,14 +48,20 @@ def count(segments: list[Segment]) -> int:
     return sum(len(segment.order) for segment in segments)
 
 
-@doing("checking the frames")
-def finish_job(
-    plan: VideoPlan, job: Job, progress: PassProgress, keep: KeepEdits
-) -> tuple[Verification | None, list[str], Faults]:
-    """Make the result of all segments of a job, which is removed; return how it compares, notes, and the faults.
+class Ending(NamedTuple):
+    """Hold where the output of a job is, how it compares with the source, and notes and faults to report."""
 
-    progress: of the final encode, where there is one. keep: moves aside what must not be replaced.
-    Raises OutputError or MediaError; the work stays.
+    path: Path
+    verification: Verification | None
+    notes: list[str]
+    faults: Faults
+
+
+@doing("checking the frames")
+def finish_job(plan: VideoPlan, job: Job, progress: PassProgress, complete: CompleteRecord | None) -> Ending:
+    """Make the result of all segments of a job. If it is verified, it gets its name and the job is removed.
+
+    progress: of the final encode, where there is one. Raises OutputError or MediaError; the work stays.
     """
     faults, jumps = plan.source.faults, tuple(plan.source.jumps)
     if job.first_pass is not None:  # others may have read the source
@@ -79,26 +86,25 @@ def finish_job(
         announce("verifying the result")
         check = verify_result(plan, part, assembled.payloads, track, segments, cut, faults, stored)
         notes += [*track_notes, *assembled.notes]
-        notes += write_subtitle_files(assembled.subtitles, plan.path, plan.target)
+        subtitles = assembled.subtitles
     else:
         export_images(plan, job.folder, segments, part, made, progress)
         check = None
+        subtitles = ()
     if gaps:
         check = report_gaps(check, count(segments), plan, gaps)
     notes += copy_date(plan.path, part) if plan.options.keep_date else []
     notes += describe_retries(plan)
     job.check_sources()
-    signature = compute_signature(plan.sources)
-    notes += keep(plan.target) if plan.overwrite else []
-    rename_to_target(plan, part)
-    if faults.is_complete and (check is None or check.ok):
-        finished = Finished(count(segments), job.identity.result(), job.manifest.stored_values(), signature)
-        record_finished(plan.target, finished)
+    if check is not None and not check.ok:
+        return Ending(part, check, notes, faults)
+    notes += write_subtitle_files(subtitles, plan.path, plan.target)
+    notes += rename_to_target(plan, part, job, faults, notes, complete)
     try:
         job.remove()
     except OutputError as error:  # the result is in place
         notes.append(str(error))
-    return check, notes, faults
+    return Ending(plan.target, check, notes, faults)
 
 
 def join_segments(assembly: Assembly, part: Path, plan: VideoPlan) -> Assembled:
@@ -236,16 +242,36 @@ def copy_date(source: Path, part: Path) -> list[str]:
     return []
 
 
-def rename_to_target(plan: VideoPlan, part: Path) -> None:
-    """Give the finished `part` the name of the target. Raises OutputError; the work stays."""
+def rename_to_target(
+    plan: VideoPlan, part: Path, job: Job, faults: Faults, notes: list[str], complete: CompleteRecord | None
+) -> list[str]:
+    """Do as `place_result` with the record of a job. Raises OutputError or MediaError; the work stays."""
     kept = f"the work is kept in {part.parent}"
     try:
         if part.is_file():  # the segments are removed next; frames are flushed as they are written
             flush_to_disk(part)
-        put_in_place(part, plan.target, plan.overwrite, plan.encoder.frames, plan.kept_names)
+        record = ResultRecord(
+            describe_source(plan.sources, job.identity.result().sha256),
+            plan.sources[0].name,
+            settings=job.manifest.stored_values(),
+            has_user_code=job.manifest.has_user_code,
+            frames=count(job.segments),
+            faults=faults,
+        )
+        moved = place_result(
+            part,
+            plan.target,
+            record,
+            overwrite=plan.overwrite,
+            notes=[*plan.notes, *notes],
+            complete=complete,
+            names=plan.encoder.frames,
+            kept_names=plan.kept_names,
+        )
     except OutputError as error:
         raise OutputError(f"{error}; {kept}") from error
     except OSError as error:
         raise OutputError(f"{part}: writing failed ({error.strerror}); {kept}") from error
     with suppress(OSError):  # the content is on the disk, under one name or the other
         sync_folder(plan.target.parent)
+    return moved

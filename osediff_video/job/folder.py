@@ -17,7 +17,6 @@ from image_core.options.arguments import check_arguments
 from image_core.reporting.activity import doing
 from osediff_video.files.suffixes import job_folder
 from osediff_video.job.first_pass import FirstPass, read_first_pass, remove_first_pass
-from osediff_video.job.identity import Identity, identify, identify_beside, is_unchanged
 from osediff_video.job.locks import LOCK, Hold, RangeOfJob, WholeJob
 from osediff_video.job.manifest import Manifest
 from osediff_video.job.ownership import OUR_NAME, claim_folder, remove_folder
@@ -26,6 +25,7 @@ from osediff_video.job.replaced_frames import forget_damaged_frame, has_same_sta
 from osediff_video.media.writing.segment import Segment, load_segment, load_segments
 from osediff_video.migrations.jobs import migrate_files
 from osediff_video.sources.folder import DamagedFrameError
+from osediff_video.sources.identity import Identity, identify, identify_beside, is_unchanged, stamp_of
 
 
 @check_arguments
@@ -98,6 +98,8 @@ class Job:
         self.identity: Future[Identity]
         self.manifest: Manifest
         self._wanted, self._removed = manifest, False
+        self._unchecked: list[int] = []
+        self._checked_stamp = ""
 
     def __enter__(self) -> Self:
         if self._is_of_others and not (self.folder / MANIFEST).is_file():
@@ -148,8 +150,12 @@ class Job:
         self.lock.release()
 
     def _resume(self) -> None:
-        if not self.restart and (self.folder / MANIFEST).exists():
-            self._open_record()
+        record = None if self.restart else self._read_record()
+        if record is not None and self._is_outdated(record):
+            self.notes.append("the source has changed: the segments of its earlier version are discarded")
+            record = None
+        if record is not None:
+            self._open_record(record)
         else:
             assert self._wanted is not None
             self._clear()
@@ -157,11 +163,22 @@ class Job:
             self.identity = identify_beside(self.sources)
         self._remove_unfinished()
 
-    def _open_record(self) -> None:
-        """Take over the stored job. It is rewritten only after every check, so that a refused one stays as it is."""
+    def _read_record(self) -> Record | None:
+        if not (self.folder / MANIFEST).exists():
+            return None
         record = read_record(self.folder, self.sources, self._wanted)
         if record is None:
             raise OtherJobError(f"{self.folder / MANIFEST}: is damaged; use --restart to start over")
+        return record
+
+    def _is_outdated(self, record: Record) -> bool:
+        """Return whether the job's source file has changed. Another file is more likely a mistake, and is refused."""
+        if self._is_of_others or record.source_name != self.sources[0].name or not self.sources[0].is_file():
+            return False
+        return not is_unchanged(self.sources, record.source)
+
+    def _open_record(self, record: Record) -> None:
+        """Take over the stored job. It is rewritten only after every check, so that a refused one stays as it is."""
         stored = record.manifest
         wanted = self._wanted or stored
         if self.indices is None:
@@ -186,7 +203,7 @@ class Job:
         is_migrated = record.migration.values != record.migration.stored
         # `assemble` reads the bitrate from there
         if is_migrated or record.manifest is not stored or is_repaired:
-            write_record(self.folder, record.source, self.manifest, record.program)
+            write_record(self.folder, record.source, record.source_name, self.manifest, record.program)
 
     def _check_settings(self, record: Record, wanted: Manifest) -> None:
         """Refuse to go on with what would make other frames, or from another source. Raises OutputError."""
@@ -246,21 +263,29 @@ class Job:
         self.begin()
         self.segments.append(segment)
         self.segments.sort(key=lambda one: one.index)
+        self._unchecked.append(segment.index)
+        if all(map(Path.is_file, self.sources)):  # to list an image sequence each time would take too long
+            self.check_sources()
 
     def begin(self) -> None:
         """Record what the job is of before its first finished segment. Raises OutputError or MediaError."""
         with self._writing():
             forget_damaged_frame(self.folder)
             if not (self.folder / MANIFEST).exists():
-                write_record(self.folder, self.identity.result(), self.manifest, version("osediff-video"))
+                program = version("osediff-video")
+                write_record(self.folder, self.identity.result(), self.sources[0].name, self.manifest, program)
 
     def check_sources(self) -> None:
-        """Refuse to resume with sources other than those the job began with. Raises MediaError."""
-        if not is_unchanged(self.sources, self.identity.result()):
-            raise MediaError(
-                f"{self.sources[0]}: changed during the work; what is finished is of the old version. Use --restart to "
-                "start over"
-            )
+        """Discard the segments since the last check if the sources have changed, and raise MediaError then."""
+        stamp = stamp_of(self.sources)
+        try:
+            if stamp != self._checked_stamp and not is_unchanged(self.sources, self.identity.result()):
+                raise MediaError(f"{self.sources[0]}: changed during the work; run again when it is complete")
+        except MediaError:
+            self.drop(self._unchecked)
+            raise
+        self._checked_stamp = stamp
+        self._unchecked.clear()
 
     def drop_damaged(self) -> int | None:
         """Drop the finished segments that are damaged; return the first one's number, or None."""

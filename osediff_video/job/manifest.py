@@ -12,8 +12,10 @@ from typing import TYPE_CHECKING, Any
 from image_core.errors import OutputError
 from image_core.options.upscale import UpscaleOptions
 from image_core.storage.files import sha256
+from osediff_video.files.suffixes import HOLD_ROTATION
 from osediff_video.job.encoder_pace import encoder_for_device
 from osediff_video.job.preset import bundled_preset
+from osediff_video.migrations.settings import migrate_manifest
 from osediff_video.migrations.weights import map_former_digest
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.specs import option_specs
@@ -42,6 +44,9 @@ ASKED = ("codec", "pix_fmt", "frames", "bitrate", "tv")
 DERIVED = ("width", "height", "sample_aspect_ratio", "color")
 """What follows from the source and other settings, by rules that a release may correct: a job keeps its own."""
 
+TIMING = {"rate", "time_base", "segment_frames"}
+"""What follows from the source and the options, by detection that a release may improve."""
+
 FRACTIONS = ("start_s", "end_s", "fps")
 """Settings that are stored as text, or as a number where Python was given an int."""
 
@@ -60,7 +65,8 @@ class Manifest:
     usual: names of the settings that the user left to the program, those of the encoder as "option NAME". A resumed job
     keeps what it began with there, so that a release may choose otherwise.
     detected: None where it is not known yet.
-    digests: by which the migration recognises the model in stored work; not stored.
+    digests: by which the migration recognises the model in stored work. has_user_code: as in `ResultRecord`.
+    These two are not stored.
     """
 
     settings: dict[str, Any]
@@ -68,6 +74,7 @@ class Manifest:
     usual: tuple[str, ...] = ()
     detected: Detected | None = None
     digests: dict[str, str] = field(default_factory=dict)
+    has_user_code: bool = False
 
     def stored_values(self) -> dict[str, Any]:
         """Return what both a job and a finished result store of it."""
@@ -151,7 +158,36 @@ class Manifest:
 
     def completed(self, now: "Manifest") -> "Manifest":
         """Return it with what was not recorded yet when it was written."""
-        return replace(self, computation=now.computation | self.computation, detected=self.detected or now.detected)
+        computation = now.computation | self.computation
+        detected = self.detected or now.detected
+        return replace(self, computation=computation, detected=detected, has_user_code=now.has_user_code)
+
+
+def read_result_manifest(stored: dict[str, Any] | str, now: Manifest | None = None) -> Manifest | None:
+    """Return the manifest in a result's record in today's form, if it has one. now: as in `read_record`."""
+    if isinstance(stored, str):
+        return None
+    now = now or Manifest({}, {})
+    values, _ = migrate_manifest(stored, now.settings, now.digests)
+    return Manifest(values["settings"], values["computation"], tuple(values["usual"]))
+
+
+def has_result_settings(stored: dict[str, Any] | str, plan: VideoPlan, now: Manifest) -> bool:
+    """Return whether a finished result has the settings of a job."""
+    before = read_result_manifest(stored, now)
+    if before is None:
+        return False
+    ignored = TIMING if plan.suffix in HOLD_ROTATION else TIMING | {"keep_rotation"}
+    for name, old, new in before.changed_settings(now):
+        # the precision that "auto" takes depends on the machine and on the release
+        is_same_model = name == "model" and drop_precision(old) == drop_precision(new)
+        if name not in ignored and not is_same_model:
+            return False
+    return True
+
+
+def drop_precision(model: str) -> str:
+    return re.sub(r" b?float\d+", "", extract_weights(model))
 
 
 def differences(before: Mapping[str, Any], now: Mapping[str, Any], free: set[str]) -> list[str]:
@@ -208,7 +244,8 @@ def build_manifest(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
     usual += list_encoder_defaults(plan.encoding, plan.encoder.options)
     # the source's own colour tags are no choice: read otherwise, they would change the colours in mid-video
     usual += [name for name in DERIVED if name != "color" or plan.encoder.color != plan.info.color]
-    return Manifest(settings, computation, tuple(usual), get_detected(plan), map_former_digest(upscaler))
+    has_user_code = bool(plan.stages) or upscaler.has_user_code
+    return Manifest(settings, computation, tuple(usual), get_detected(plan), map_former_digest(upscaler), has_user_code)
 
 
 def describe_options(options: VideoOptions) -> Manifest:

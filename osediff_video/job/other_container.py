@@ -7,10 +7,10 @@ from pathlib import Path
 from image_core.errors import OseDiffError, OutputError
 from osediff_video.files.suffixes import CONTAINERS, ending
 from osediff_video.job.folder import job_folder
-from osediff_video.job.identity import is_unchanged
 from osediff_video.job.locks import WholeJob
 from osediff_video.job.manifest import Manifest
 from osediff_video.job.record import MANIFEST, Record, read_record
+from osediff_video.sources.identity import is_unchanged
 
 
 def jobs_of_other_containers(target: Path) -> Iterator[tuple[Path, Path]]:

@@ -1,8 +1,9 @@
 """Record what a bundled preset says, so that a release may change it without ending earlier work."""
 
 import tomllib
-from importlib.resources import files
 from typing import Any
+
+from osediff_video.planning import presets
 
 UNRECORDED = {"deinterlace", "strict"}
 """A job stores its own choice for the first; the second does not change a result."""
@@ -10,7 +11,7 @@ UNRECORDED = {"deinterlace", "strict"}
 
 def bundled_preset(name: str | None) -> dict[str, Any] | None:
     """Return the name and the settings of a bundled preset, by the names that a manifest compares; None for none."""
-    file = files("osediff_video") / "resolve" / "preset_files" / f"{name}.toml"
+    file = presets.SHIPPED / f"{name}.toml"
     if name is None or not file.is_file():
         return None
     tables = tomllib.loads(file.read_text(encoding="utf-8"))

@@ -6,11 +6,11 @@ from pathlib import Path
 from typing import Any
 
 from image_core.storage.sealed import write_sealed
-from osediff_video.job.identity import Identity, identify
 from osediff_video.job.manifest import Manifest
 from osediff_video.media.deinterlace import Deinterlacer
 from osediff_video.migrations.jobs import JOB_FORMAT, Migrated, migrate_job
 from osediff_video.sources.detected import Detected
+from osediff_video.sources.identity import Identity
 from osediff_video.types import Crop, Window
 
 MANIFEST = "manifest.json"
@@ -21,15 +21,18 @@ class Record:
     """Hold what a job was begun with. program: the version of osediff-video that began it."""
 
     source: Identity
+    source_name: str
     manifest: Manifest
     program: str
     migration: Migrated
 
 
-def write_record(folder: Path, source: Identity, manifest: Manifest, program: str) -> None:
+def write_record(folder: Path, source: Identity, source_name: str, manifest: Manifest, program: str) -> None:
     """Write the record of a job. Raises OSError."""
-    values = {"format": JOB_FORMAT, "program": program, "source": asdict(source), **manifest.stored_values()}
-    write_sealed(folder / MANIFEST, values | {"detected": manifest.detected and asdict(manifest.detected)})
+    values = {"format": JOB_FORMAT, "program": program, "source": asdict(source), "source_name": source_name}
+    values |= manifest.stored_values()
+    values["detected"] = manifest.detected and asdict(manifest.detected)
+    write_sealed(folder / MANIFEST, values)
 
 
 def read_record(folder: Path, sources: Sequence[Path] = (), now: Manifest | None = None) -> Record | None:
@@ -40,13 +43,13 @@ def read_record(folder: Path, sources: Sequence[Path] = (), now: Manifest | None
     """
     now = now or Manifest({}, {})
     try:
-        migration = migrate_job(folder / MANIFEST, sources, identify, now.settings, now.digests)
+        migration = migrate_job(folder / MANIFEST, sources, now.settings, now.digests)
         if migration is None:
             return None
         values = migration.values
         detected = values["detected"] and parse_detected(values["detected"])
         manifest = Manifest(values["settings"], values["computation"], tuple(values["usual"]), detected)
-        return Record(Identity(**values["source"]), manifest, values["program"], migration)
+        return Record(Identity(**values["source"]), values["source_name"], manifest, values["program"], migration)
     except (KeyError, TypeError, ValueError, AttributeError):
         return None
 

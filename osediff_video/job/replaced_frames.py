@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from image_core.storage.sealed import read_sealed, write_sealed
-from osediff_video.job.identity import Identity, files_of, stamp_of
+from osediff_video.sources.identity import Identity, files_of, stamp_of
 
 FILE = "damaged.json"
 

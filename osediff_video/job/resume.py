@@ -19,11 +19,11 @@ from image_core.upscalers.interface import Upscaler
 from osediff_video.files.suffixes import PIPE, split_pattern
 from osediff_video.job.begin import find_earlier
 from osediff_video.job.encoder_pace import lift_thread_limit
-from osediff_video.job.finished import Finished
 from osediff_video.job.folder import Job
 from osediff_video.job.gaps import repair_earlier_job
-from osediff_video.job.manifest import DEFAULTS, Manifest
+from osediff_video.job.manifest import DEFAULTS, Manifest, read_result_manifest
 from osediff_video.job.other_container import read_unfinished
+from osediff_video.job.result_record import ResultRecord
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import VideoPlan, deciding_factor
@@ -132,10 +132,10 @@ def recorded_backend(order: Order) -> dict[str, str]:
     return read_recorded_model(split_pattern(order.target)[0], find_earlier(order))
 
 
-def read_recorded_model(target: Path, finished: Finished | None) -> dict[str, str]:
+def read_recorded_model(target: Path, finished: ResultRecord | None) -> dict[str, str]:
     """Return the model, device, kernel, precision and engine of earlier work for a target, as far as it is recorded."""
     if finished is not None:
-        manifest = finished.read_manifest()
+        manifest = read_result_manifest(finished.settings)
     else:
         record = read_unfinished(target)
         manifest = record.manifest if record else None
@@ -147,7 +147,7 @@ def read_recorded_model(target: Path, finished: Finished | None) -> dict[str, st
 
 
 def choose_job_model(
-    plan: VideoPlan, upscaler: Upscaler, finished: Finished | None = None, before: Mapping[str, str] | None = None
+    plan: VideoPlan, upscaler: Upscaler, finished: ResultRecord | None = None, before: Mapping[str, str] | None = None
 ) -> Upscaler:
     """Return the model that an automatic name stands for with this video; earlier work keeps the one it began with.
 

@@ -1,6 +1,6 @@
 """Convert the record, the files and the order of a stored job to today's form."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
@@ -13,6 +13,7 @@ from osediff_video.migrations.detection import recover_detected
 from osediff_video.migrations.rotation import find_unrotated, rotate_segments, rotate_settings
 from osediff_video.migrations.settings import guess_usual, migrate_manifest
 from osediff_video.options.video import VideoOptions
+from osediff_video.sources.identity import identify
 from osediff_video.types import VideoInfo
 
 JOB_FORMAT = 5
@@ -41,14 +42,13 @@ class Migrated:
 def migrate_job(
     path: Path,
     sources: Sequence[Path],
-    identify: Callable[[Sequence[Path]], Any],
     asked: Mapping[str, Any],
     digests: Mapping[str, str],
 ) -> Migrated | None:
     """Read a job's record, and return it in today's form; None if it is missing or damaged. Nothing is written.
 
     sources: without them, what early releases did not record about them stays unknown.
-    identify: returns their `Identity`. asked, digests: as in `migrate_manifest`.
+    asked, digests: as in `migrate_manifest`.
     Raises MediaError, OutputError for the job of a newer version, and KeyError or TypeError for a malformed record.
     """
     stored = read_sealed(path) or first_release.read_manifest(path)
@@ -60,7 +60,7 @@ def migrate_job(
             f"{path}: was written by another version, osediff-video {stored['program']}; finish the work with that, "
             "or use --restart to start over"
         )
-    values: dict[str, Any] = {"computation": {}, "detected": None} | stored | {"format": JOB_FORMAT}
+    values: dict[str, Any] = {"computation": {}, "detected": None, "source_name": ""} | stored | {"format": JOB_FORMAT}
     if number == 1:
         is_same = sources and sources[0].exists() and first_release.is_same_source(stored["source"], sources[0])
         values["source"] = asdict(identify(sources)) if is_same else {"stamp": "", "sha256": ""}

@@ -5,6 +5,7 @@ import re
 import shlex
 import unicodedata
 from collections.abc import Sequence
+from pathlib import PurePath
 
 JOINERS = {"\u200c", "\u200d"}
 """Names in Persian, and faces of several people, need them."""
@@ -41,3 +42,9 @@ def quote_for_windows(argument: str) -> str:
 def join_arguments(arguments: Sequence[str]) -> str:
     """Quote arguments for the platform's shell."""
     return " ".join(map(quote_for_windows if os.name == "nt" else quote_argument, arguments))
+
+
+def hide_folders(argument: str) -> str:
+    """Return a path that is absolute or leads upwards with a placeholder for its folders, and any other word as is."""
+    path = PurePath(argument)
+    return f"PATH_TO/{path.name}" if path.is_absolute() or path.parts[:1] == ("..",) else argument

@@ -7,6 +7,7 @@ from contextlib import AbstractContextManager, closing, nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from image_core.errors import OutputError
 from image_core.reporting.activity import announce, doing
 from image_core.reporting.callbacks import passing_errors
 from image_core.upscalers.clips import ClipUpscaler
@@ -17,32 +18,28 @@ from osediff_video.files.suffixes import PIPE
 from osediff_video.files.target import TargetExistsError
 from osediff_video.job.awake import staying_awake
 from osediff_video.job.begin import plan_run
-from osediff_video.job.edits import KeepEdits, keep_edits
 from osediff_video.job.encoder_pace import encoder_for_device
+from osediff_video.job.ending import CompleteRecord, confirm_result
 from osediff_video.job.finalize import count, finish_job
-from osediff_video.job.finished import UNKNOWN_SETTINGS, Finished
 from osediff_video.job.folder import Job
 from osediff_video.job.forecast import SizeForecast
-from osediff_video.job.manifest import Manifest, build_manifest
+from osediff_video.job.manifest import Manifest, build_manifest, has_result_settings
 from osediff_video.job.other_container import take_over
+from osediff_video.job.result_record import OTHER_RESULT, UNKNOWN_SETTINGS, ResultRecord
 from osediff_video.job.resume import choose_job_model, report_clips, running_job
 from osediff_video.job.stopwatch import Stopwatch
 from osediff_video.media.verify import Verification
 from osediff_video.media.writing.encoder_check import check_memory
 from osediff_video.media.writing.stdout import write_pipe
-from osediff_video.options.encoding import Encoding
-from osediff_video.options.video import VideoOptions
 from osediff_video.pipeline.pipeline import Numbered
 from osediff_video.planning.order import Order
-from osediff_video.planning.plan import VideoPlan, deciding_factor
-from osediff_video.planning.resolve import resolve_job
+from osediff_video.planning.plan import VideoPlan
 from osediff_video.run.frame_trial import warn_of_room
 from osediff_video.run.segments import FIRST_FRAMES, make_segments
 from osediff_video.stages.pace import InTime
 from osediff_video.types import Faults, Frame
 from osediff_video.types.progress import Progress, ReportProgress, reporting_activity
 
-DEFAULTS = VideoOptions()
 LONG_JOB_PIXELS = 2e8  # 20 seconds of a DVD
 
 
@@ -50,7 +47,7 @@ LONG_JOB_PIXELS = 2e8  # 20 seconds of a DVD
 class Result:
     """Report the outcome of a finished job.
 
-    target: path of the result.
+    target: path of the result. If its verification has failed, it lies in the folder of the unfinished job.
     frames: frames in the result.
     resumed: frames of it that earlier runs had finished.
     elapsed_s: seconds that this run took, without its pauses.
@@ -77,55 +74,70 @@ class Result:
         return self.faults.is_complete
 
 
-def upscale_video(
-    source: Path,
-    target: Path,
-    upscaler: Upscaler,
-    encoding: Encoding,
-    options: VideoOptions = DEFAULTS,
+def run_video(
+    order: Order,
+    load_model: Callable[[VideoPlan], Upscaler],
     *,
-    restart: bool = False,
-    overwrite: bool = False,
-    progress: Callable[[Progress], None] = lambda _: None,
-    planned: Callable[[VideoPlan], None] = lambda _: None,
+    progress: ReportProgress = lambda _: None,
+    planned: Callable[[VideoPlan, Upscaler], None] = lambda *_: None,
+    complete: CompleteRecord | None = None,
 ) -> Result:
-    """Upscale the video or image sequence `source` and write `target`, a video or (no suffix) an image sequence.
+    """Run one video job for any front end: plan it, resume it, or find that it is finished.
 
-    A target such as out/%06d.tif names the frames in the folder.
-
-    The target appears whole or not at all; see `check_target` for what may be in its place. Interrupted at any moment,
-    the same call goes on from the last finished segment and gives the same result; a result of the same call that is
-    finished already is left as it is. planned: told what will be done
-    before it is. Raises MediaError, OutputError or OutOfMemoryError.
+    load_model: checks the options against the model, and loads it. planned: called before the work.
+    Raises MediaError, OutputError or OutOfMemoryError; the same call then resumes from the last finished segment.
     """
-    order = Order(source, target, upscaler.options.scale, encoding, options, overwrite, restart)
-    plan, finished = plan_run(order)
-    job = resolve_job(upscaler, video=options, factor=deciding_factor(plan), source=source, target=target)
-    job.accept(upscaler.report)
-    return upscale_planned(plan, upscaler, finished, progress=progress, planned=planned)
+    plan, earlier = plan_run(order)
+    loaded = load_model(plan)
+    upscaler = choose_job_model(plan, loaded, earlier)
+    if earlier is not None:
+        if result := find_finished(plan, earlier, build_manifest(plan, upscaler)):
+            confirm_result(earlier, plan.sources, plan.target)
+            return result
+        plan, _ = plan_run(replace(order, overwrite=True))
+        upscaler = choose_job_model(plan, loaded)
+    return run_plan(plan, upscaler, progress, planned, complete)
 
 
-def upscale_planned(
+def find_finished(plan: VideoPlan, earlier: ResultRecord, manifest: Manifest) -> Result | None:
+    """Return an earlier result if it is the job's; None if it is outdated. Raises OutputError for another job's."""
+    has_settings = has_result_settings(earlier.settings, plan, manifest)
+    verdict = earlier.compare(plan.sources, has_settings, manifest.has_user_code)
+    if verdict == "outdated":
+        return None
+    if verdict != "finished":
+        raise TargetExistsError(f"{plan.target}: {OTHER_RESULT}")
+    return recall_result(plan.target, earlier)
+
+
+def recall_result(target: Path, record: ResultRecord) -> Result:
+    notes = (UNKNOWN_SETTINGS,) if record.has_unknown_settings else ()
+    return Result(target, record.frames, record.frames, 0.0, notes, record.faults, None, already_finished=True)
+
+
+def require_verified(result: Result) -> Result:
+    """Return the result of a job that is one step of other work. Raises OutputError if it has not got its name."""
+    if result.verification and not result.verification.ok:
+        raise OutputError(f"{result.target}: {result.verification}")
+    return result
+
+
+def run_plan(
     plan: VideoPlan,
     upscaler: Upscaler,
-    finished: Finished | None = None,
-    *,
-    progress: Callable[[Progress], None] = lambda _: None,
-    planned: Callable[[VideoPlan], None] = lambda _: None,
-    keep: KeepEdits = keep_edits,
+    progress: ReportProgress = lambda _: None,
+    planned: Callable[[VideoPlan, Upscaler], None] = lambda *_: None,
+    complete: CompleteRecord | None = None,
 ) -> Result:
-    """Execute what `plan_run` returned; the rest as `upscale_video`. keep: as in `finish_job`."""
-    upscaler = choose_job_model(plan, upscaler, finished)
-    if finished is not None:
-        return earlier_result(plan, finished, build_manifest(plan, upscaler))
+    """Do the work of `run_video`. upscaler: as `choose_job_model` returns it."""
     if is_long(plan):
         with doing("choosing the device"):
             upscaler = move_to_faster_device(upscaler)
-    planned(plan)
+    planned(plan, upscaler)
     if isinstance(upscaler, ClipUpscaler):
         report_clip_time(plan, upscaler)
     with staying_awake(upscaler.report), passing_errors(progress) as report:
-        return run_pipe(plan, upscaler, report) if plan.is_piped else run_job(plan, upscaler, report, keep)
+        return run_pipe(plan, upscaler, report) if plan.is_piped else run_segments(plan, upscaler, report, complete)
 
 
 def report_clip_time(plan: VideoPlan, model: Upscaler) -> None:
@@ -142,16 +154,10 @@ def is_long(plan: VideoPlan) -> bool:
     return source_pixels >= LONG_JOB_PIXELS and not plan.options.realtime
 
 
-def earlier_result(plan: VideoPlan, finished: Finished, manifest: Manifest) -> Result:
-    """Return the result that an earlier run made. Raises OutputError where it is another one's."""
-    if not finished.is_of(plan, manifest):
-        raise TargetExistsError(f"{plan.target}: already exists, made of another source or with other settings")
-    notes = () if finished.manifest else (UNKNOWN_SETTINGS,)
-    return Result(plan.target, finished.frames, finished.frames, 0.0, notes, Faults(), None, already_finished=True)
-
-
-def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None], keep: KeepEdits) -> Result:
-    """Make the segments that are missing, and the result of them. Raises as `upscale_video`."""
+def run_segments(
+    plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None], complete: CompleteRecord | None
+) -> Result:
+    """Make the segments that are missing, and the result of them. Raises as `run_video`."""
     check_memory(encoder_for_device(plan, upscaler.is_on_gpu), plan.encoding, plan.info.frame_count_estimate)
     manifest, restart = build_manifest(plan, upscaler), plan.restart or plan.path == PIPE  # which is read only once
     if not restart and (other := take_over(plan.target, plan.sources, manifest)):
@@ -177,7 +183,7 @@ def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], 
 
         with reporting_frames(upscaler, watch, progress, Progress(resumed, total, 0.0, resumed, resumed)) as pass_on:
             make_segments(plan, upscaler, job, report)
-        return job_result(plan, job, resumed, time.monotonic() - watch.read(), progress, keep)
+        return job_result(plan, job, resumed, time.monotonic() - watch.read(), progress, complete)
 
 
 def reporting_frames(
@@ -201,7 +207,12 @@ def start_forecast(plan: VideoPlan, upscaler: Upscaler) -> SizeForecast:
 
 
 def job_result(
-    plan: VideoPlan, job: Job, resumed: int, started: float, progress: Callable[[Progress], None], keep: KeepEdits
+    plan: VideoPlan,
+    job: Job,
+    resumed: int,
+    started: float,
+    progress: Callable[[Progress], None],
+    complete: CompleteRecord | None,
 ) -> Result:
     """Assemble and verify the output of a job that has all its segments. started: `time.monotonic` of this run."""
     frames = count(job.segments)
@@ -218,9 +229,10 @@ def job_result(
             progress(state)
 
     with Stopwatch() as watch:
-        check, notes, faults = finish_job(plan, job, report, keep)
+        ending = finish_job(plan, job, report, complete)
     elapsed_s = before_s + watch.read()
-    return Result(plan.target, frames, resumed, elapsed_s, (*plan.notes, *notes), faults, check)
+    notes = (*plan.notes, *ending.notes)
+    return Result(ending.path, frames, resumed, elapsed_s, notes, ending.faults, ending.verification)
 
 
 def run_pipe(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None]) -> Result:

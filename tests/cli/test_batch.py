@@ -23,9 +23,9 @@ from cli.web_ui.restoring import Start
 from cli.web_ui.serve import working
 from cli.web_ui.work import carry_out
 from osediff_video import Listener, Runner, Task, VideoOptions, find_sources, restore
-from osediff_video.images import image_file
-from osediff_video.job import identity
+from osediff_video.job import image_result
 from osediff_video.options import quoting
+from osediff_video.sources import identity
 from osediff_video.workflow.batch.hours import Hours
 from osediff_video.workflow.batch.naming import has_namesake, separate_targets
 from osediff_video.workflow.batch.walk import walk
@@ -295,18 +295,18 @@ def test_two_runs_on_one_folder_make_each_result_once(family, monkeypatch):
     write_photo(family / "a.png")
     write_clip(family / "b.mkv")
     second = []
-    write_image = image_file.write_image
+    writing_beside = image_result.writing_beside
 
     def start_second(*_):
         if not second:
             second.extend(restore(family, "out", model="none").items)
 
     def write_after_second(*arguments):
-        monkeypatch.setattr(image_file, "write_image", write_image)
+        monkeypatch.setattr(image_result, "writing_beside", writing_beside)
         restore(family / "a.png", "out", model="none")
-        write_image(*arguments)
+        return writing_beside(*arguments)
 
-    monkeypatch.setattr(image_file, "write_image", write_after_second)
+    monkeypatch.setattr(image_result, "writing_beside", write_after_second)
     assert list_states(family, "out", progress=start_second) == {"a.png": "finished", "b.mkv": "done"}
     assert "another run is working" in second[1].summary
     assert list_results("out") == {"a.png", "b.mp4"}
@@ -341,11 +341,11 @@ def test_the_options_for_a_night_work_in_restore(family, monkeypatch):
 
 
 @integration
-def test_watch_keeps_the_date_of_a_photograph_and_trusts_what_an_earlier_release_left(family):
+def test_watch_keeps_the_date_of_a_photograph_and_takes_no_foreign_image_for_its_result(family):
     for name in ("a.png", "b.png"):
         os.utime(write_photo(family / name), (DATE_S, DATE_S))
     unrecorded = write_photo(Path("out/b_x1.png"), 30).read_bytes()
-    assert not run_command("watch", "--once", "--settle", 0.1, "--keep-date")
+    assert "b_x1.png: already exists" in run_command("watch", "--once", "--settle", 0.1, "--keep-date")
     assert Path("out/a_x1.png").stat().st_mtime == DATE_S
     assert Path("out/b_x1.png").read_bytes() == unrecorded
 

@@ -7,7 +7,7 @@ import pytest
 from PIL import Image
 
 import osediff_video
-from osediff_video.job import attributes
+from osediff_video.job.result_store import read_attribute
 from tests.support.media_files import sample_image
 from tests.support.recorded_calls import invoke
 
@@ -94,16 +94,43 @@ def test_without_records_an_unknown_file_moves_aside(target, make, state):
 
 
 @each(NAMED)
-def test_an_unknown_file_that_was_named_as_the_output_is_replaced(target, make):
+def test_an_unknown_file_moves_aside_even_if_it_was_named_as_the_output(target, make):
     target.write_bytes(b"something")
     make()
-    assert list_kept(target) == [] and target.read_bytes() != b"something"
+    assert list_kept(target) == [b"something"] and target.read_bytes() != b"something"
+
+
+@each(NAMED)
+def test_an_empty_file_is_replaced(target, make):
+    target.touch()
+    make()
+    assert list_kept(target) == [] and target.stat().st_size
+
+
+@pytest.mark.parametrize("words", ["upscale in.mkv -o out.mkv", "image in.png -o out.png"])
+def test_the_provenance_tag_identifies_a_result_of_another_machine_but_no_edited_one(words, state):
+    def make(target):
+        invoke(*words.split()[:-1], target, "--model", "fast", "--scale", "2", "--overwrite", code=0)
+
+    target = Path(words.split()[-1])
+    make(target)
+    Path("copy").mkdir()
+    copy = Path(shutil.copyfile(target, "copy" / target))
+    edited = edit(copy)
+    make(copy)
+    assert list_kept(copy) == [edited]
+
+    shutil.rmtree(state)
+    target.unlink()
+    shutil.copyfile(copy, target)  # without the extended attribute
+    make(target)
+    assert list_kept(target) == []
 
 
 @each(NAMED)
 def test_an_edit_in_place_is_recognised_without_the_state_folder(target, make, state):
     make()
-    if not attributes.has_record(target):
+    if not read_attribute(target):
         pytest.skip("no extended attributes here")
     with target.open("ab") as file:
         file.write(b"edited")
@@ -118,7 +145,7 @@ def test_in_a_renamed_folder_only_the_edited_result_moves_aside():
     invoke("image", "in.png", "two.png", "-o", "out", *QUICK, code=0)
     Path("out").rename("renamed")
     edited = edit(Path("renamed/in_x2.png"))
-    assert "no known result" in invoke("image", "in.png", "two.png", "-o", "renamed", *QUICK[:-1], code=1)
+    assert "already exists" in invoke("image", "in.png", "two.png", "-o", "renamed", *QUICK[:-1], code=1)
     assert "in_x2 (edited).png" in invoke("image", "in.png", "two.png", "-o", "renamed", "--dry-run", *QUICK, code=0)
     assert "in_x2 (edited).png" in invoke("image", "in.png", "two.png", "-o", "renamed", *QUICK, code=0)
     assert list_kept(Path("renamed/in_x2.png")) == [edited]

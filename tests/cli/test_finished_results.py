@@ -14,18 +14,20 @@ from image_core.errors import OutputError
 from image_core.options.upscale import UpscaleOptions
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video import Encoding, VideoOptions, read_preset
-from osediff_video.job.finished import UNKNOWN_SETTINGS, record_file
-from osediff_video.job.identity import stamp_of
-from osediff_video.job.made_images import hash_path, locate_journal
+from osediff_video.job.result_record import UNKNOWN_SETTINGS
+from osediff_video.job.result_store import find_record, locate_state
+from osediff_video.migrations.results import hash_path
 from osediff_video.migrations.settings import BEFORE_IT_EXISTED, RELEASED_PRESETS
 from osediff_video.planning import presets
 from osediff_video.planning.order import Order
 from osediff_video.run import segments as missing_segments
-from osediff_video.run import video as run
+from osediff_video.sources.identity import stamp_of
 from osediff_video.workflow.cluster.planning import plan_job
 from tests.cli.test_cli import run as command
+from tests.support.jobs import upscale_video
 from tests.support.media_files import write_video
 from tests.support.plain_resize import PlainResize
+from tests.support.released_jobs import record_as_released
 
 pytestmark = pytest.mark.integration
 
@@ -33,7 +35,7 @@ pytestmark = pytest.mark.integration
 def by_preset(source, target, name, **image):
     preset = read_preset(name)
     model = PlainResize().with_options(replace(preset.image, **image))
-    return run.upscale_video(source, target, model, preset.encoding, preset.video)
+    return upscale_video(source, target, model, preset.encoding, preset.video)
 
 
 def as_released(name):
@@ -54,10 +56,8 @@ def without_later_settings(settings):
 @pytest.mark.parametrize("name", RELEASED_PRESETS)
 def test_the_result_of_a_released_preset_counts(here, name):
     source, target = here / "in.mkv", here / "out.mkv"
-    run.upscale_video(source, target, *as_released(name))
-    values = read_sealed(record_file(target))
-    values["manifest"]["settings"] = without_later_settings(values["manifest"]["settings"])
-    write_sealed(record_file(target), values)
+    upscale_video(source, target, *as_released(name))
+    record_as_released(target, without_later_settings)
     assert by_preset(source, target, name).already_finished
     with pytest.raises(OutputError, match="other settings"):
         by_preset(source, target, name, strength=0.123)
@@ -68,19 +68,15 @@ def test_the_result_of_a_released_preset_counts(here, name):
 def test_a_video_whose_settings_are_only_a_hash_counts_with_a_note(here):
     words = "upscale", here / "in.mkv", "-o", here / "out.mkv", "--model", "none"
     command(*words)
-    values = read_sealed(record_file(here / "out.mkv"))
-    del values["manifest"]
-    write_sealed(record_file(here / "out.mkv"), values | {"settings": "0" * 64})
+    record_as_released(here / "out.mkv")
     said = command(*words)
     assert "nothing to do" in said and said.count(UNKNOWN_SETTINGS) == 1
 
 
 @pytest.mark.parametrize("model", ["lite 453ea4038fbf5ea1 float32", "lite-x2 491179fdc1102713 float32"])
 def test_the_command_finds_what_a_released_model_finished(here, model):
-    run.upscale_video(here / "in.mkv", here / "in_x2.mkv", *as_released("vhs"))
-    values = read_sealed(record_file(here / "in_x2.mkv"))
-    values["manifest"]["settings"] = without_later_settings(values["manifest"]["settings"]) | {"model": model}
-    write_sealed(record_file(here / "in_x2.mkv"), values)
+    upscale_video(here / "in.mkv", here / "in_x2.mkv", *as_released("vhs"))
+    record_as_released(here / "in_x2.mkv", lambda settings: without_later_settings(settings) | {"model": model})
     assert "nothing to do" in command("upscale", here / "in.mkv", "--preset-file", "vhs", "--device", "cpu")
 
 
@@ -91,13 +87,12 @@ def test_the_job_of_a_released_preset_keeps_its_size(here):
     values = read_sealed(path)
     write_sealed(path, values | {"settings": without_later_settings(values["settings"])})
     by_preset(here / "in.mkv", here / "out.mkv", "dvd")
-    assert read_sealed(record_file(here / "out.mkv"))["manifest"]["settings"]["width"] == values["settings"]["width"]
+    assert find_record(here / "out.mkv").settings["settings"]["width"] == values["settings"]["width"]
 
 
 def test_work_outlasts_a_change_of_its_preset(tmp_path, monkeypatch):
-    folder = shutil.copytree(presets.SHIPPED, tmp_path / "resolve" / "preset_files")
+    folder = shutil.copytree(presets.SHIPPED, tmp_path / "planning" / "preset_files")
     monkeypatch.setattr(presets, "SHIPPED", folder)
-    monkeypatch.setattr("osediff_video.job.preset.files", lambda _: tmp_path)
     source = write_video(tmp_path / "in.mkv", [0, 40], time_base=Fraction(1, 1000), last_duration=40)
     (folder / "web.toml").write_text("[image]\nscale = 2\nkeep_tones = true\n[encoding]\ncrf = 20\n")
     by_preset(source, tmp_path / "done.mkv", "web")
@@ -116,7 +111,7 @@ def test_an_image_of_a_release_counts_with_a_note_while_its_source_is_unchanged(
     target = tmp_path / "out.png"
     Image.new("RGB", (8, 8)).save(source)
     Image.new("RGB", (32, 32), "teal").save(target)
-    journal = locate_journal(hash_path(tmp_path))
+    journal = locate_state() / "images" / f"{hash_path(tmp_path)}.jsonl"
     journal.parent.mkdir(parents=True, exist_ok=True)
     settings = "cc9f2d755d5618da"  # what 0.4.0 wrote for --preset-file dvd
     journal.write_text(json.dumps([target.name, stamp_of([target]), stamp_of([source]), settings]))

@@ -10,6 +10,7 @@ from osediff_video import UpscaleOptions
 from osediff_video.media.probe import probe
 from osediff_video.workflow.batch import hours, library
 from osediff_video.workflow.batch.hours import Hours, parse_hours
+from osediff_video.workflow.batch.sidecars import copy_subtitles
 from osediff_video.workflow.batch.task import Task
 from tests.cli.test_cli import run
 from tests.support.media_files import packets, write_video
@@ -143,7 +144,7 @@ def test_other_programs_go_first(monkeypatch):
 def test_subtitles_that_are_there_stay(shelf):
     film, target = shelf / "Small (1999)" / "Small (1999).mkv", shelf / "Small (1999)" / "Small (1999) - 96p.mkv"
     target.with_suffix(".en.srt").write_text("corrected by hand")
-    assert library.copy_subtitles(film, target) == []
+    copy_subtitles(film, target)
     assert target.with_suffix(".en.srt").read_text() == "corrected by hand"
 
 

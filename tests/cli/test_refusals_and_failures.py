@@ -60,12 +60,12 @@ def no_model(monkeypatch):
 def test_one_failure_among_several_is_an_exit_code(video, tmp_path, monkeypatch):
     other = write_video(tmp_path / "other.mp4", [512 * n for n in range(7)], size=(16, 24))
 
-    def upscale_planned(plan, *_, **__):
+    def run_plan(plan, *_, **__):
         if plan.path == video:
             raise MediaError(f"{plan.path}: its frames are gone")
         return Result(plan.target, 7, 0, 1.0, (), Faults(), None)
 
-    monkeypatch.setattr("osediff_video.run.video.upscale_planned", upscale_planned)
+    monkeypatch.setattr("osediff_video.run.video.run_plan", run_plan)
     (tmp_path / "out").mkdir()
     output = run("upscale", video, other, "-o", tmp_path / "out", code=1)
     assert "its frames are gone" in output and f"{tmp_path / 'out' / 'other_x4.mp4'}: 7 frames" in output
@@ -79,10 +79,10 @@ def test_one_failure_among_several_is_an_exit_code(video, tmp_path, monkeypatch)
 
 @pytest.mark.usefixtures("loaded")
 def test_a_stopped_command_says_so_and_fails(video, tmp_path, monkeypatch):
-    def upscale_planned(*_, **__):
+    def run_plan(*_, **__):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("osediff_video.run.video.upscale_planned", upscale_planned)
+    monkeypatch.setattr("osediff_video.run.video.run_plan", run_plan)
     assert "stopped; 0 frames are kept" in run("upscale", video, "-o", tmp_path / "out.mkv", code=1)
 
 

@@ -220,7 +220,7 @@ def test_an_interrupted_video_resumes_and_a_truncated_one_is_kept(family):
     resumed = set()
     (item,) = restore(family, model="none", progress=lambda _, progress: resumed.add(progress.resumed)).items
     assert resumed == {100}
-    assert item.state == "done"
+    assert item.state == "failed" and item.is_damaged and item.target.is_file()
     assert "damaged" in item.notes[-1]
 
 
@@ -297,14 +297,14 @@ def test_only_a_scale_or_a_larger_size_restores_a_4k_video(family):
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("step", ["restore.records.write_record", "batch.images.put_in_place"])
+@pytest.mark.parametrize("step", ["store_in_output", "put_in_place"])
 def test_an_interrupted_photograph_resumes(family, monkeypatch, step):
     def interrupt(*_):
         raise KeyboardInterrupt
 
     write_photo(family / "a.jpg")
     with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):
-        patch.setattr(f"osediff_video.workflow.{step}", interrupt)
+        patch.setattr(f"osediff_video.job.ending.{step}", interrupt)
         restore(family, "out", model="none")
     assert restore(family, "out", model="none").items[0].state == "done"
     assert {path.name for path in Path("out").iterdir()} == {".report", "a.jpg", "restore-report.html"}

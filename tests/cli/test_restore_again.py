@@ -1,7 +1,6 @@
 """`restore` on a folder with results: which count as finished, and which one a printed command redoes."""
 
 import html
-import json
 import re
 import shlex
 import shutil
@@ -11,6 +10,8 @@ from pathlib import Path
 import pytest
 
 from osediff_video import RestoreItem, Restorer, find_sources, restore
+from osediff_video.job.result_store import store_in_output
+from osediff_video.workflow.restore.records import read_records
 from tests.cli.test_restore import invoke, write_clip, write_photo
 from tests.support.media_files import write_video
 
@@ -35,9 +36,10 @@ def read_files(pattern):
     return {path.name: path.read_bytes() for path in Path("out").glob(pattern)}
 
 
-def rewrite_records(change):
-    for path in Path("out/.report").glob("*-record.json"):
-        path.write_text(json.dumps(change(json.loads(path.read_text()))))
+def suggest_in_records(suggestions):
+    for record in list(read_records(Path("out"))):
+        restored = replace(record.restored, suggestions=suggestions)
+        store_in_output(replace(record, restored=restored), Path("out", restored.target))
 
 
 @pytest.mark.parametrize(("write", "suffix"), [(write_photo, ".jpg"), (write_clip, ".mp4")])
@@ -64,7 +66,7 @@ def test_the_report_redoes_exactly_the_result_above_its_command(family, monkeypa
     source = write_photo(family / "a.jpg")
     restore(family, "out", model="none")
     keep_both(source, "-a (2).png", model="none")
-    rewrite_records(lambda record: record | {"suggestions": [["--scale 2", "a reason"]]})
+    suggest_in_records([["--scale 2", "a reason"]])
     page = Restorer("out").write_page().read_text()
     unfolded = re.sub('<details class="command">.*?</details>', "", page)
     assert "Try “Scale: 2”" in unfolded
@@ -74,7 +76,7 @@ def test_the_report_redoes_exactly_the_result_above_its_command(family, monkeypa
     (command,) = (html.unescape(one) for one in commands if "a (2)" in one)
     with monkeypatch.context() as patch:
         patch.chdir("out")
-        assert "1 restored" in invoke(*shlex.split(command)).stdout
+        assert "1 restored" in invoke(*shlex.split(command.replace("ORIGINALS", "../Family"))).stdout
     after = read_files("*a*.??g")
     assert [name for name in after if after[name] != before[name]] == ["-a (2).png"]
     assert len(read_files(".report/*-record.json")) == 2

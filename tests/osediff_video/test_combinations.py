@@ -8,7 +8,7 @@ import pytest
 
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
-from osediff_video.run.video import upscale_video
+from tests.support.jobs import upscale_video
 from tests.support.media_files import read, write_video
 from tests.support.tiny_lite import random_generator, upscaler
 

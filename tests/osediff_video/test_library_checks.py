@@ -4,7 +4,6 @@ import dataclasses
 import shutil
 from fractions import Fraction
 from types import SimpleNamespace
-from unittest.mock import ANY
 
 import av
 import numpy as np
@@ -19,7 +18,7 @@ from osediff_video.images.image_file import ImageFile, pixels_of, read_image, wr
 from osediff_video.job import finalize
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import VideoPlan, plan_video
-from osediff_video.run.video import upscale_planned, upscale_video
+from osediff_video.run.video import run_plan
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.comparison import compose
 from osediff_video.sources.folder import list_frames
@@ -28,6 +27,7 @@ from osediff_video.stages.motion import Motion
 from osediff_video.stages.upscale import stage as model_stage
 from osediff_video.types import Frame
 from osediff_video.types.progress import Progress
+from tests.support.jobs import upscale_video
 from tests.support.media_files import FAST, sample_image, write_video
 from tests.support.plain_resize import PlainResize
 from tests.support.stages import format_of, stage_of
@@ -89,17 +89,19 @@ def test_what_is_given_to_upscale_reaches_the_job(video, tmp_path, monkeypatch):
     monkeypatch.setattr(
         api.loading, "load_upscaler", lambda *words, **named: loaded.append((words, named)) or "the model"
     )
-    monkeypatch.setattr(api.video, "plan_run", lambda order: asked.append(order) or ("the plan", None))
     monkeypatch.setattr(api.video, "deciding_factor", lambda _: 3)
     monkeypatch.setattr(api.video, "resumed_backend", lambda *_: {})
-    monkeypatch.setattr(
-        api.video, "upscale_planned", lambda *words, **named: done.append((words, named)) or "the result"
-    )
+
+    def run_video(order, load_model, progress, planned):
+        asked.append(order)
+        planned("the plan", load_model("the plan"))
+        progress("the progress")
+        return "the result"
+
+    monkeypatch.setattr(api.video, "run_video", run_video)
     images, how, options = UpscaleOptions(strength=0.4), Encoding("x265"), VideoOptions(temporal="off")
 
-    def progress(_):
-        return None
-
+    progress = done.append
     result = upscale(
         video, tmp_path / "out.mkv", model="lite", scale=3, overwrite=True, progress=progress, options=images,
         video=options, encoding=how, device="cpu", precision="bf16", restart=True, planned=progress, report=progress,
@@ -110,8 +112,7 @@ def test_what_is_given_to_upscale_reaches_the_job(video, tmp_path, monkeypatch):
     assert words == ("lite", expected)
     assert named.items() >= {"device": "cpu", "precision": "bf16", "report": progress}.items()
     assert asked == [Order(video, tmp_path / "out.mkv", 3.0, how, options, overwrite=True, restart=True)]
-    named = {"progress": progress, "planned": progress, "keep": ANY}
-    assert done == [(("the plan", "the model", None), named)]
+    assert done == ["the plan", "the progress"]
 
 
 @pytest.mark.integration
@@ -169,7 +170,7 @@ def test_a_live_frame_does_not_wait_for_those_that_are_looked_at_beside_it(monke
 def test_the_time_code_of_the_images_reaches_the_file(video, tmp_path):
     plan = plan_video(Order(video, tmp_path / "out.mov", 1, FAST, OFF))
     plan.source.info = dataclasses.replace(plan.info, timecode="01:02:03:04")
-    assert upscale_planned(plan, PlainResize()).verification.ok
+    assert run_plan(plan, PlainResize()).verification.ok
     with av.open(str(tmp_path / "out.mov")) as container:
         assert container.streams.video[0].metadata["timecode"] == "01:02:03:04"
 

@@ -16,7 +16,6 @@ from image_core.upscalers.interface import Request
 from osediff_video.flow.matching import match_frames, smooth_planes
 from osediff_video.flow.raft import UPDATES, Raft
 from osediff_video.job.folder import Job, job_folder
-from osediff_video.job.identity import identify, is_unchanged
 from osediff_video.job.manifest import UNDECISIVE, Manifest, build_manifest
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.migrations.settings import OPTIONS_IN_0_2_0
@@ -26,6 +25,7 @@ from osediff_video.planning.plan import plan_video
 from osediff_video.shots.prompts import ScenePrompts, ShotPrompt
 from osediff_video.shots.scenes import Scenes
 from osediff_video.shots.shot_list import ShotSettings
+from osediff_video.sources.identity import identify, is_unchanged
 from osediff_video.stages.temporal.blend import Blend
 from osediff_video.types import Frame
 from tests.osediff_video.job.test_job import stopped_copy

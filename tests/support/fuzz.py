@@ -24,7 +24,7 @@ from image_core.errors import OseDiffError
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.specs import VideoOptions
 from tests.support.plain_resize import PlainResize
-from osediff_video.run.video import upscale_video
+from tests.support.jobs import upscale_video
 for line in sys.stdin:
     source, target = map(Path, line.rstrip("\\n").split("\\t"))
     try:

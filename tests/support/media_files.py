@@ -11,8 +11,9 @@ from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.writing.encoder import last_packets
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
-from osediff_video.run.video import Result, upscale_video
+from osediff_video.run.video import Result
 from osediff_video.types import ColorTags, Frame, VideoInfo
+from tests.support.jobs import upscale_video
 from tests.support.plain_resize import PlainResize
 
 WIDTH, HEIGHT = 64, 48

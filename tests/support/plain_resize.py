@@ -10,6 +10,8 @@ from image_core.upscalers.interface import Prediction, Upscaler
 class PlainResize(Upscaler):
     """Resize bicubically; scale 1 returns images as they are."""
 
+    has_user_code = False  # it stands in for a model of the package
+
     def __init__(self, scale=1.0):
         super().__init__(UpscaleOptions(scale), Planner("cpu", bytes_per_pixel=1), "plain resize", "plain resize")
         self.planner.most_workers = 1

@@ -1,9 +1,14 @@
 """Rewrite a job of this version as a release would have stored it, for cases of which no recording exists."""
 
 import json
+import os
+from contextlib import suppress
 from pathlib import Path
 
 from image_core.storage.sealed import read_sealed, write_sealed
+from osediff_video.job.result_store import ATTRIBUTE, find_record, locate_by_content, locate_by_path, locate_state
+from osediff_video.migrations.results import hash_path
+from osediff_video.sources.identity import stamp_of
 
 RELEASES = Path(__file__).parents[1] / "releases"
 
@@ -35,3 +40,27 @@ def rewrite_job(folder, release):
 
 def read_files(folder):
     return {path.name: path.read_bytes() for path in folder.iterdir() if path.name != "lock"}
+
+
+def forget_result(target):
+    """Remove the records of a result that are not in an output folder of `restore`, and return the one that it had."""
+    record = find_record(target)
+    locate_by_path(target).unlink()
+    locate_by_content(record.result).unlink()
+    with suppress(OSError, AttributeError):
+        os.removexattr(target, ATTRIBUTE)
+    return record
+
+
+def record_as_released(target, change_settings=None):
+    """Store the record of a video as releases did. change_settings: of its manifest; None stores a hash instead."""
+    record = forget_result(target)
+    source = {"stamp": record.source.stamp, "sha256": record.source.sha256}
+    values = {"stamp": stamp_of([target]), "frames": record.frames, "source": source}
+    if change_settings is None:
+        values["settings"] = "0" * 64
+    else:
+        values["manifest"] = record.settings | {"settings": change_settings(record.settings["settings"])}
+    file = locate_state() / "finished" / f"{hash_path(target)}.json"
+    file.parent.mkdir(exist_ok=True)
+    write_sealed(file, values)

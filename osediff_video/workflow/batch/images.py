@@ -11,22 +11,21 @@ from image_core.options.upscale import Draws
 from image_core.reporting.activity import Activity, announce, doing, get_activity
 from image_core.upscalers.interface import Request, Upscaler
 from osediff_video.api.image import make_image_file
-from osediff_video.files.placing import put_in_place
-from osediff_video.files.target import check_replaceable
 from osediff_video.images import image_file
 from osediff_video.images.restore import check_nothing_is_lost, check_size_fits
 from osediff_video.job.awake import staying_awake
 from osediff_video.job.finalize import copy_date
-from osediff_video.job.identity import stamp_of
-from osediff_video.job.place_image import writing_beside
+from osediff_video.job.image_result import begin_image_record, place_image
+from osediff_video.job.result_record import ResultRecord
 from osediff_video.job.stopwatch import Stopwatch
 from osediff_video.planning.estimate import estimate_image_bytes
 from osediff_video.planning.output_format import output_size
+from osediff_video.sources.identity import stamp_of
 from osediff_video.types.progress import QUICK_IMAGE_S, Progress
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.planning import read_image_size
-from osediff_video.workflow.batch.records import Records
+from osediff_video.workflow.batch.records import Records, hash_task
 from osediff_video.workflow.batch.task import MADE_NOW, Outcome, Task
 from osediff_video.workflow.batch.verdicts import Verdicts
 
@@ -63,7 +62,7 @@ class ImageWork:
 
     def _make(self, watch: Stopwatch, progress: Callable[[Progress], None]) -> Outcome:
         task = self.task
-        stamp = stamp_of([task.source])
+        record = begin_image_record(task.source)
         file = self._read()
         planned = self._describe((file.image.shape[0], file.image.shape[1]))
         check_size_fits(task.target, planned.size)
@@ -80,10 +79,11 @@ class ImageWork:
         finally:
             model.progress = lambda _: None
         announce("writing the result")
-        if stamp_of([task.source]) != stamp:
+        if stamp_of([task.source]) != record.source.stamp:
             raise ImageError(f"{task.source}: changed during the work; run the same command again when it is complete")
         size = result.image.shape[0], result.image.shape[1]
-        done = self._write(replace(planned, state=MADE_NOW, size=size, notes=tuple(notes)), result)
+        record = replace(record, settings=hash_task(task, model), has_user_code=model.has_user_code)
+        done = self._write(replace(planned, state=MADE_NOW, size=size, notes=tuple(notes)), result, record)
         if task.uncertainty:
             announce("measuring the uncertainty")
             self.listener.show_message(write_uncertainty(model, file.model_input, result.image, *task.uncertainty))
@@ -106,17 +106,17 @@ class ImageWork:
         size_bytes = estimate_image_bytes(size, task.target)
         return Outcome(task, "planned", source_size=source_size, size=size, bytes=size_bytes)
 
-    def _write(self, done: Outcome, result: image_file.ImageFile) -> Outcome:
-        """Put the result in place after its record, so that an interruption leaves none without one."""
+    def _write(self, done: Outcome, result: image_file.ImageFile, record: ResultRecord) -> Outcome:
         task = self.task
-        with writing_beside(task.target, result) as part:
-            notes = copy_date(task.source, part) if task.video.keep_date else []
-            notes += self.records.keep_edits(task, task.target) if task.overwrite else []
-            done = replace(done, notes=(*done.notes, *notes), bytes=part.stat().st_size)
-            check_replaceable(task.target, task.overwrite)
-            self.records.add(done, part, self._load)
-            put_in_place(part, task.target, task.overwrite)
-        return done
+        notes = place_image(
+            task.target,
+            result,
+            task.overwrite,
+            record,
+            prepare=lambda part: copy_date(task.source, part) if task.video.keep_date else [],
+            complete=partial(self.records.complete, done),
+        )
+        return replace(done, notes=(*done.notes, *notes), bytes=task.target.stat().st_size)
 
 
 def report_share(

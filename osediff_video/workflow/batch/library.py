@@ -2,7 +2,6 @@
 
 import os
 import re
-import shutil
 import sys
 from collections.abc import Callable
 from contextlib import suppress
@@ -15,8 +14,8 @@ import psutil
 from image_core.errors import MediaError, OseDiffError
 from osediff_video.files.suffixes import is_video
 from osediff_video.files.target import result_name
-from osediff_video.job.finished import find_finished
 from osediff_video.job.folder import job_folder
+from osediff_video.job.result_store import find_record
 from osediff_video.media.file_tags import find_made
 from osediff_video.media.probe import probe
 from osediff_video.options.parsing import parse_size
@@ -27,7 +26,6 @@ from osediff_video.sources.cropping import choose_window, cropped_info
 from osediff_video.types import VideoInfo
 from osediff_video.workflow.batch.task import Task
 
-SUBTITLES = (".srt", ".ass", ".ssa", ".vtt", ".sub", ".idx", ".sup", ".smi")
 SIZE_LABEL = re.compile(r" - \d{2,4}[pi]$")
 NICE = 15
 
@@ -41,7 +39,7 @@ PART = re.compile(r"(?:[ _.-]+|(?<=[])}]))[(\[]?(?:cd|dvd|part|pt|dis[ck])[ _.-]
 
 def is_made(path: Path) -> bool:
     """Return whether this program made a video: it says so, or was recorded. Raises MediaError."""
-    return bool(find_made(path) or find_finished(path))
+    return bool(find_made(path) or find_record(path))
 
 
 def look(source: Path, only_below: str | None) -> tuple[VideoInfo | None, str | None]:
@@ -84,7 +82,7 @@ def version_in(
     with suppress(MediaError):  # the job itself tells of it
         info = cropped_info(info, choose_window(info, options.crop))
     former = folder / version_name(source, info, scale, options.size, is_taken)
-    if find_finished(former) or job_folder(former).is_dir():
+    if find_record(former) or job_folder(former).is_dir():
         return former
     return folder / version_name(source, info, scale, options.effective_size, is_taken)
 
@@ -107,18 +105,6 @@ def name_version(task: Task, folder: Path | None, only_below: str | None, is_tak
             return replace(task, skip="there in that size")
         return replace(task, target=target)
     return task
-
-
-def copy_subtitles(source: Path, target: Path) -> list[Path]:
-    """Copy the subtitles that lie beside a video to the name of its result; what is there already stays."""
-    copied = []
-    for path in sorted(source.parent.iterdir()):
-        if path.name.startswith(f"{source.stem}.") and path.suffix.lower() in SUBTITLES and path.is_file():
-            place = target.with_name(target.stem + path.name.removeprefix(source.stem))
-            if not place.exists():
-                shutil.copyfile(path, place)
-                copied.append(place)
-    return copied
 
 
 def stay_behind_others() -> None:

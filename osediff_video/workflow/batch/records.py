@@ -1,92 +1,77 @@
-"""Decide what an existing target is: finished work, an outdated or edited result, or somebody else's file."""
+"""Tell a runner what an existing target is to a task."""
 
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
 from image_core.upscalers.interface import Upscaler
 from osediff_video.files.suffixes import PIPE
 from osediff_video.files.target import name_edited
-from osediff_video.job.edits import Origin, keep_edits, must_keep, recognise_image, recognise_video
-from osediff_video.job.finished import UNKNOWN_SETTINGS
-from osediff_video.job.made_images import ANY_SETTINGS, find_made_image, record_image
-from osediff_video.workflow.batch.image_settings import settings_of
+from osediff_video.job.ending import confirm_result, recognise
+from osediff_video.job.image_result import compare_image, hash_settings
+from osediff_video.job.result_record import OTHER_RESULT, ResultRecord
+from osediff_video.job.result_store import find_record
 from osediff_video.workflow.batch.task import MADE_EARLIER, Outcome, State, Task
 
 
 class Earlier(NamedTuple):
-    """Describe an existing result.
+    """Describe an existing target.
 
-    state: what the task is unless it overwrites; a finished one stays so. reason: continues "The file ...".
-    is_edited: it will be moved aside. notes: on a finished one.
+    state: what the task is unless it overwrites; a finished one stays so, and a planned one overwrites anyway.
+    reason: continues "The file ...". is_kept: it will be moved aside.
     """
 
     target: Path
     state: State
     reason: str = ""
-    is_edited: bool = False
-    notes: tuple[str, ...] = ()
+    is_kept: bool = False
+    record: ResultRecord | None = None
 
 
 class Records:
-    """Remember only enough to recognise an edit. Subclasses know which results are finished."""
-
-    def find(self, task: Task, load: Callable[[], Upscaler]) -> Earlier | None:  # noqa: ARG002 - for subclasses
-        """Return the earlier result; None leaves an existing target to the job. load: returns the task's model."""
-        if not (task.overwrite and task.place != PIPE and os.path.lexists(task.place)):
-            return None
-        return Earlier(task.target, "failed", is_edited=must_keep(self.recognise(task), task.is_named))
-
-    def recognise(self, task: Task) -> Origin:
-        """Return what stands at the target of a task. Raises OSError."""
-        return recognise_image(task.target) if task.is_image and task.target.is_file() else recognise_video(task.place)
-
-    def keep_edits(self, task: Task, target: Path) -> list[str]:
-        """Do as the function `keep_edits`, with what these records know."""
-        return keep_edits(target, lambda _: self.recognise(task), task.is_named)
-
-    def add(self, outcome: Outcome, written: Path, load: Callable[[], Upscaler]) -> None:  # noqa: ARG002 - as above
-        """Remember a result. written: where it is now; an image takes its place afterwards. Raises OSError."""
-        if outcome.task.is_image:
-            record_image(outcome.task.target, written)
-
-
-class UserRecords(Records):
-    """Remember results in the user's state folder, so that nothing is added to the output.
-
-    trusts_dates: an unrecorded image that is newer than its source is finished, as `watch` once left them.
-    """
-
-    def __init__(self, trusts_dates: bool = False) -> None:
-        self.trusts_dates = trusts_dates
+    """Look for earlier results where every job does. `restore` also has those of its output folder."""
 
     def find(self, task: Task, load: Callable[[], Upscaler]) -> Earlier | None:
-        target = task.target
-        if task.overwrite or not (task.is_image and target.is_file()):
-            return super().find(task, load)
-        if (recorded := find_made_image(task.source, target)) is not None:
-            if hash_settings(task, load()) in recorded:
-                return Earlier(target, MADE_EARLIER)
-            if ANY_SETTINGS in recorded:
-                return Earlier(target, MADE_EARLIER, notes=(UNKNOWN_SETTINGS,))
-            return Earlier(target, "failed", "already exists, made of another source or with other settings")
-        if self.trusts_dates and target.stat().st_mtime >= task.source.stat().st_mtime:
-            return Earlier(target, MADE_EARLIER)
-        return None
+        """Return what is at the target; None leaves that to the job. load: returns the task's model."""
+        if task.place == PIPE or not os.path.lexists(task.place):
+            return None
+        if task.overwrite:
+            return Earlier(task.target, "failed", is_kept=will_be_kept(task.place))
+        record = find_record(task.target, [task.source]) if task.is_image else None  # a video's needs its plan
+        if record is None:
+            return None
+        model = load()
+        verdict = compare_image(record, task.source, hash_task(task, model), model.has_user_code)
+        if verdict == "finished":
+            return Earlier(task.target, MADE_EARLIER, record=record)
+        if verdict == "outdated":
+            return Earlier(task.target, "planned")
+        return Earlier(task.target, "failed", OTHER_RESULT)
 
-    def add(self, outcome: Outcome, written: Path, load: Callable[[], Upscaler]) -> None:
-        task = outcome.task
-        if task.is_image:
-            record_image(task.target, written, task.source, hash_settings(task, load()))
+    def confirm(self, task: Task, record: ResultRecord) -> None:
+        """Do as `confirm_result` for what `find` has returned as finished. Raises OSError."""
+        confirm_result(record, [task.source], task.target)
+
+    def complete(self, planned: Outcome, record: ResultRecord, written: Path, notes: Sequence[str]) -> ResultRecord:  # noqa: ARG002
+        """Return the record of a new result as it is to be stored; see `CompleteRecord`."""
+        return record
 
 
-def hash_settings(task: Task, model: Upscaler) -> str:
-    return settings_of(model, task.video.size, task.video.record, task.video.from_preset)
+def will_be_kept(target: Path) -> bool:
+    """Return whether `overwrite` will probably move a file aside. Raises MediaError or OSError."""
+    return target.exists() and recognise(target, exact=False) in ("edited", "foreign")
+
+
+def hash_task(task: Task, model: Upscaler) -> str:
+    """Return the settings of an image for its record; empty if that cannot hold them."""
+    if task.as_published or task.uncertainty:
+        return ""
+    return hash_settings(model, task.video.size, task.video.record, task.video.from_preset)
 
 
 def describe_replacement(earlier: Earlier) -> str:
     """Return what happens to an earlier result, for the plan."""
-    if earlier.is_edited:
+    if earlier.is_kept:
         return f"replaces {earlier.target.name}, and keeps the present file as {name_edited(earlier.target).name}"
     return f"replaces {earlier.target.name}" + (f", which {earlier.reason}" if earlier.reason else "")

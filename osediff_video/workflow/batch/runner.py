@@ -16,6 +16,7 @@ from image_core.upscalers.interface import Upscaler
 from osediff_video.files.target import TargetExistsError, create_folder
 from osediff_video.job.awake import staying_awake
 from osediff_video.options.parsing import parse_size
+from osediff_video.run.video import recall_result
 from osediff_video.workflow.batch.hours import TimeIsUpError, parse_hours
 from osediff_video.workflow.batch.images import ImageWork
 from osediff_video.workflow.batch.library import look
@@ -23,10 +24,11 @@ from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.on_done import run_on_done
 from osediff_video.workflow.batch.planning import Opened, check_task
-from osediff_video.workflow.batch.records import Records, UserRecords, describe_replacement
+from osediff_video.workflow.batch.records import Records, describe_replacement
+from osediff_video.workflow.batch.sidecars import copy_subtitles
 from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
 from osediff_video.workflow.batch.verdicts import Verdicts
-from osediff_video.workflow.batch.videos import VideoWork
+from osediff_video.workflow.batch.videos import VideoWork, judge_result
 
 FILE_ERRORS = OseDiffError, OSError, MemoryError, FFmpegError
 """What one file can cause, without consequence for the others."""
@@ -58,7 +60,7 @@ class Runner:
         self.models = models or ModelCache()
         self.listener = listener or Listener()
         self.verdicts = Verdicts(self.models, self.listener.show_message)
-        self.records = records or UserRecords()
+        self.records = records or Records()
         self.only_below = only_below
         self.hours = None if between is None else parse_hours(between)
         self.on_done = list(on_done or ())
@@ -70,10 +72,11 @@ class Runner:
 
     def check(self, task: Task) -> Outcome:
         """Return a task as planned, without details, if there is work to do; else as finished, skipped or failed."""
-        try:
-            return self._check(task)
-        except FILE_ERRORS as error:
-            return describe_failure(task, error)
+        return self._try_check(task, confirms=False)
+
+    def confirm(self, task: Task) -> Outcome:
+        """Do as `check`, and take the steps that a kill may have left undone if the task is finished."""
+        return self.conclude(self._try_check(task, confirms=True))
 
     @check_arguments
     def plan(self, task: Task, *, estimate: bool = True) -> Outcome:
@@ -109,7 +112,7 @@ class Runner:
 
         task: what to make.
         """
-        checked = self.check(task)
+        checked = self.confirm(task)
         if checked.state != "planned":
             return checked
         task = checked.task
@@ -126,10 +129,16 @@ class Runner:
         return self.conclude(outcome)
 
     def conclude(self, outcome: Outcome) -> Outcome:
-        """Run `on_done` on a new result, and return the task as failed if that fails."""
+        """Copy the subtitles beside a result, and run `on_done` on a new one. The task fails if either does."""
+        task = outcome.task
+        if outcome.has_result and task.copies_subtitles and not task.is_image and task.target.is_file():
+            try:
+                copy_subtitles(task.source, task.target)
+            except OSError as error:
+                return describe_sidecar_failure(task, error)
         if self.on_done and outcome.state == MADE_NOW:
             try:
-                run_on_done(self.on_done, outcome.task.target)
+                run_on_done(self.on_done, task.target)
             except OutputError as error:
                 return replace(outcome, state="failed", reason=str(error), error=error)
         return outcome
@@ -138,7 +147,7 @@ class Runner:
         """Return the tasks that need work, and report the others at once."""
         selected = []
         for task in tasks:
-            if (checked := self.check(task)).state == "planned":
+            if (checked := self.confirm(task)).state == "planned":
                 selected.append(checked.task)
             else:
                 self._show(checked)
@@ -177,7 +186,13 @@ class Runner:
                 self.listener.show_message(f"note: {outcome.task.target}: {note}")
         self.listener.show_outcome(outcome)
 
-    def _check(self, task: Task) -> Outcome:
+    def _try_check(self, task: Task, confirms: bool) -> Outcome:
+        try:
+            return self._check(task, confirms)
+        except FILE_ERRORS as error:
+            return describe_failure(task, error)
+
+    def _check(self, task: Task, confirms: bool) -> Outcome:
         reason = task.skip
         if self.only_below and not (reason or task.is_image):
             reason = look(task.source, self.only_below)[1] or ""
@@ -189,7 +204,14 @@ class Runner:
             return Outcome(task, "planned")
         task = replace(task, target=earlier.target)
         if earlier.state == MADE_EARLIER:
-            return Outcome(task, MADE_EARLIER, earlier.reason, notes=earlier.notes)
+            assert earlier.record is not None
+            if confirms:
+                self.records.confirm(task, earlier.record)
+            result = recall_result(task.target, earlier.record)
+            finished = Outcome(task, MADE_EARLIER, notes=result.notes)
+            return finished if task.is_image else judge_result(finished, result)
+        if earlier.state == "planned":
+            task = replace(task, overwrite=True)
         if not task.overwrite:
             reason = f"{task.target}: {earlier.reason}" if earlier.state == "failed" else earlier.reason
             return Outcome(task, earlier.state, reason, is_blocked=True)
@@ -237,6 +259,11 @@ def try_each(tasks: Iterable[Task], work: Callable[[Task], None], models: ModelC
             if error is models.error:
                 raise
             yield describe_failure(task, error)
+
+
+def describe_sidecar_failure(task: Task, error: OSError) -> Outcome:
+    reason = f"{task.source}: its sidecar files cannot be copied ({error.strerror}); run the same command again"
+    return Outcome(task, "failed", reason, error=error)
 
 
 def describe_failure(task: Task, error: Exception) -> Outcome:

@@ -31,13 +31,12 @@ class Task:
     video: as in `upscale`; an image uses `size`, `record`, `strict` and `keep_date`.
     creates_folder: create the target's folder if it is missing.
     copies_subtitles: copy the subtitle files beside the source.
-    accepts_damage: a truncated source is no failure.
+    accepts_damage: as `allow_damaged` of `video`.
     as_published: as in `upscale_image`.
     uncertainty: where the map of an image's uncertainty goes, and its draws.
     skip: a reason to leave the source alone.
     planned_s: the estimate of its plan, which the job reports until it has measured its rate.
     derived: names of options that a program has chosen, and the user has not; the model's objections are not raised.
-    is_named: the user has named the target as the output file, so `overwrite` replaces even an unknown file there.
     """
 
     source: Path
@@ -57,7 +56,6 @@ class Task:
     skip: str = ""
     planned_s: float = 0.0
     derived: frozenset[str] = frozenset()
-    is_named: bool = True
 
     def __post_init__(self) -> None:
         for name in ("source", "target", "options", "video", "encoding"):
@@ -95,6 +93,7 @@ class Outcome:
     seconds, bytes: estimates; once it is done, the actual time and size.
     plan, result: those of a video.
     peak_bytes: the most disk space that making an image sequence takes, if the plan has estimates; otherwise 0.
+    is_damaged: it has failed only because its source is damaged. What could be read is at the target.
     """
 
     task: Task
@@ -111,3 +110,9 @@ class Outcome:
     plan: "VideoPlan | None" = None
     result: "Result | None" = None
     peak_bytes: int = 0
+    is_damaged: bool = False
+
+    @property
+    def has_result(self) -> bool:
+        """Return whether the task's result is at its target."""
+        return self.state in (MADE_NOW, MADE_EARLIER) or self.is_damaged

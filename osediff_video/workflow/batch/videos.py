@@ -1,26 +1,25 @@
 """Plan and make the result of one video or image sequence."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
+from pathlib import Path
 
-import osediff_video.run.video
 from image_core.upscalers.clips import ClipUpscaler
 from image_core.upscalers.interface import Upscaler
 from osediff_video.files.target import list_content
-from osediff_video.job import begin, resume
-from osediff_video.job.finished import Finished
+from osediff_video.job import resume
+from osediff_video.job.begin import plan_run
 from osediff_video.job.folder import unfinished_frames
 from osediff_video.job.manifest import build_manifest
+from osediff_video.job.result_record import ResultRecord
 from osediff_video.planning.estimate import estimate_video_bytes
-from osediff_video.planning.plan import VideoPlan, deciding_factor, plan_opened, plan_video
+from osediff_video.planning.plan import VideoPlan, deciding_factor, plan_opened
 from osediff_video.planning.room import check_file_size
 from osediff_video.run.frame_trial import estimate_sequence, warn_of_room
-from osediff_video.run.video import Result
+from osediff_video.run.video import Result, find_finished, run_video
 from osediff_video.stages.clips import describe_clips
 from osediff_video.types.progress import Progress
 from osediff_video.workflow.batch.hours import Hours
-from osediff_video.workflow.batch.library import copy_subtitles
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.planning import Opened
@@ -41,14 +40,20 @@ class VideoWork:
     hours: Hours | None
 
     def plan(self, estimate: bool, opened: Opened | None) -> Outcome:
-        plan, finished = self._make_plan(opened)
+        order = self.task.order
+        if opened is None:
+            plan, earlier = plan_run(order, self.task.creates_folder)
+        else:
+            plan = plan_opened(opened[0], order, opened[1], trials=order.options.strict)
+            plan = replace(plan, notes=(*plan.notes, *check_file_size(plan)))
+            earlier = None
+        self.verdicts.check_source(self.task, deciding_factor(plan))
         planned = describe_plan(self.task, plan)
-        if not (estimate or finished):
+        if not (estimate or earlier):
             return planned
-        model = resume.choose_job_model(plan, self._load(), finished)
-        if finished:
-            result = osediff_video.run.video.earlier_result(plan, finished, build_manifest(plan, model))
-            return replace(planned, state=MADE_EARLIER, model=model.name, result=result)
+        model = resume.choose_job_model(plan, self._load(), earlier)
+        if earlier and (result := find_finished(plan, earlier, build_manifest(plan, model))):
+            return judge_result(replace(planned, model=model.name), result)
         total = plan.output_frames(plan.info.frame_count_estimate) or 1
         kept = 0 if self.task.restart or plan.is_piped else unfinished_frames(plan.target) or 0
         seconds = self.models.estimator.estimate_video(plan, model) * max(0, 1 - kept / total)
@@ -61,42 +66,31 @@ class VideoWork:
 
     def run(self, progress: Callable[[Progress], None]) -> Outcome:
         """Run the job. Raises TimeIsUpError too."""
-        plan, finished = self._make_plan(None)
-        planned = describe_plan(self.task, plan)
-        if finished is None:
-            self.listener.show_size(planned)
-        model = resume.choose_job_model(plan, self._load(), finished)
-        planned = replace(planned, model=model.name)
+        task = self.task
+        planned = Outcome(task, "planned")
+
+        def load_model(plan: VideoPlan) -> Upscaler:
+            nonlocal planned
+            self.verdicts.check_source(task, deciding_factor(plan))
+            planned = describe_plan(task, plan)
+            if task.overwrite or not task.place.exists():
+                self.listener.show_size(planned)
+            return self._load()
+
+        def start(plan: VideoPlan, model: Upscaler) -> None:
+            nonlocal planned
+            planned = replace(describe_plan(task, plan), model=model.name)
+            self.listener.show_start(planned)
 
         def report(state: Progress) -> None:
-            progress(replace(state, planned_s=self.task.planned_s))
+            progress(replace(state, planned_s=task.planned_s))
 
-        result = osediff_video.run.video.upscale_planned(
-            plan,
-            model,
-            finished,
-            progress=self.hours.checked(report) if self.hours else report,
-            planned=lambda _: self.listener.show_start(planned),
-            keep=partial(self.records.keep_edits, self.task),
-        )
-        outcome = complete_video(planned, result)
-        if outcome.state != "failed":
-            self.records.add(outcome, result.target, self._load)
-        return outcome
+        def complete(record: ResultRecord, written: Path, notes: Sequence[str]) -> ResultRecord:
+            return self.records.complete(planned, record, written, notes)
 
-    def _make_plan(self, opened: Opened | None) -> tuple[VideoPlan, Finished | None]:
-        order = self.task.order
-        finished = None
-        if opened is not None:
-            plan = plan_opened(opened[0], order, opened[1], trials=order.options.strict)
-        elif self.task.creates_folder and not self.task.place.parent.exists():
-            plan = plan_video(order, creates_folder=True)
-        else:
-            plan, finished = begin.plan_run(order)
-        self.verdicts.check_source(self.task, deciding_factor(plan))
-        if finished is None and (warnings := check_file_size(plan)):
-            plan = replace(plan, notes=(*plan.notes, *warnings))
-        return plan, finished
+        checked = self.hours.checked(report) if self.hours else report
+        result = run_video(task.order, load_model, progress=checked, planned=start, complete=complete)
+        return judge_result(planned, result)
 
     def _load(self) -> Upscaler:
         return load_job_model(self.task, self.models, self.listener.show_message)
@@ -124,22 +118,18 @@ def load_job_model(task: Task, models: ModelCache, report: Callable[[str], None]
     return models.load(task, report, **backend)
 
 
-def complete_video(planned: Outcome, result: Result) -> Outcome:
-    """Judge the result of a job, and copy the subtitles beside a good one."""
+def judge_result(planned: Outcome, result: Result) -> Outcome:
+    """Return a task as done, finished or failed, by the result of its job."""
     task = planned.task
     ended = replace(planned, result=result, seconds=result.elapsed_s)
     if result.verification and not result.verification.ok:
-        return replace(ended, state="failed", reason=f"{result.target}: {result.verification}")
-    if not (result.complete or task.accepts_damage or task.video.allow_damaged):
-        return replace(ended, state="failed", reason=f"{task.source}: {result.faults}")
-    ended = replace(ended, state=MADE_EARLIER if result.already_finished else MADE_NOW)
+        reason = f"{task.target}: {result.verification}; the output is {result.target}, and its segments are kept"
+        return replace(ended, state="failed", reason=reason)
     if result.target.is_dir():
-        return replace(ended, bytes=sum(path.stat().st_size for path in list_content(result.target)))
-    if not result.target.is_file():
-        return ended
-    if task.copies_subtitles and ended.state == MADE_NOW:
-        try:
-            copy_subtitles(task.source, result.target)
-        except OSError as error:  # the video counts without them
-            ended = replace(ended, notes=(*ended.notes, f"its subtitles cannot be copied ({error.strerror})"))
-    return replace(ended, bytes=result.target.stat().st_size)
+        ended = replace(ended, bytes=sum(path.stat().st_size for path in list_content(result.target)))
+    elif result.target.is_file():
+        ended = replace(ended, bytes=result.target.stat().st_size)
+    if result.faults.is_serious and not (task.accepts_damage or task.video.allow_damaged):
+        reason = f"{task.source}: is damaged: {result.faults}. What could be read is kept; --allow-damaged accepts it"
+        return replace(ended, state="failed", reason=reason, is_damaged=True)
+    return replace(ended, state=MADE_EARLIER if result.already_finished else MADE_NOW)

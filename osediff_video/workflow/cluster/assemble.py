@@ -9,7 +9,6 @@ from image_core.errors import OutputError
 from osediff_video.files.suffixes import split_pattern
 from osediff_video.job.awake import staying_awake
 from osediff_video.job.begin import as_begun
-from osediff_video.job.edits import keep_edits
 from osediff_video.job.finalize import count
 from osediff_video.job.first_pass import read_first_pass
 from osediff_video.job.folder import Job, job_folder
@@ -43,7 +42,7 @@ def assemble_job(
         assert job.first_pass is not None
         check_all_there(job.folder, job.gaps(), job.first_pass.count)
         plan = with_job_encoder(plan, job.manifest)
-        return job_result(plan, job, count(job.segments), started, progress, keep_edits)
+        return job_result(plan, job, count(job.segments), started, progress, None)
 
 
 def check_all_there(folder: Path, gaps: list[tuple[int, int | None]], total: int) -> None:

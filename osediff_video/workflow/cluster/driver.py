@@ -16,7 +16,7 @@ from osediff_video.run.video import Result
 from osediff_video.types.progress import Progress
 from osediff_video.workflow.batch.runner import Runner
 from osediff_video.workflow.batch.task import Outcome
-from osediff_video.workflow.batch.videos import announce_split_job, complete_video, describe_plan
+from osediff_video.workflow.batch.videos import announce_split_job, describe_plan, judge_result
 from osediff_video.workflow.cluster.board import Board, Piece, choose_run_length
 from osediff_video.workflow.cluster.incoming import Incoming, expect
 from osediff_video.workflow.cluster.machines import Machines
@@ -233,8 +233,7 @@ class Driver:
             for name in self.board.drop(number):  # slow ones, whose files must not arrive in a folder that goes
                 self.forget(name)
             progress = partial(self.listener.show_progress, video.task)
-            keep = partial(self.runner.records.keep_edits, video.task)
-            self.finishing[number] = self.hand.submit(video.put_together, progress, keep)
+            self.finishing[number] = self.hand.submit(video.put_together, progress)
 
     def gather_finished(self) -> None:
         """Tell the results of videos that were put together."""
@@ -251,7 +250,7 @@ class Driver:
 
     def conclude(self, video: VideoJob, result: Result) -> None:
         """Take the runner's steps after a job, and report it."""
-        self.listener.show_outcome(self.runner.conclude(complete_video(describe_plan(video.task, video.plan), result)))
+        self.listener.show_outcome(self.runner.conclude(judge_result(describe_plan(video.task, video.plan), result)))
 
     def end(self, number: int, error: str | None = None) -> None:
         """End the work on a video, for good or for ill."""

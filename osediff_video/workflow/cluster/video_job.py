@@ -11,20 +11,20 @@ from image_core.storage.files import sha256
 from osediff_video.files.suffixes import PIPE
 from osediff_video.files.target import create_folder
 from osediff_video.job.begin import plan_run
-from osediff_video.job.edits import KeepEdits
+from osediff_video.job.ending import confirm_result
 from osediff_video.job.finalize import count
-from osediff_video.job.finished import Finished
 from osediff_video.job.first_pass import FirstPass, read_first_pass
 from osediff_video.job.folder import Job, job_folder
 from osediff_video.job.manifest import Manifest
 from osediff_video.job.other_container import take_over
 from osediff_video.job.record import read_record
+from osediff_video.job.result_record import ResultRecord
 from osediff_video.job.resume import recorded_backend
 from osediff_video.media.writing.segment import adopt_segment
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import VideoPlan, get_detected
-from osediff_video.run.video import Result, earlier_result, job_result
+from osediff_video.run.video import Result, find_finished, job_result
 from osediff_video.types.progress import Progress
 from osediff_video.workflow.batch.task import Task
 from osediff_video.workflow.cluster.incoming import Incoming
@@ -39,7 +39,7 @@ class VideoJob:
     task: Task
     plan: VideoPlan
     remote: RemoteVideo
-    finished: Finished | None
+    finished: ResultRecord | None
     shipped: dict[str, Path]
     opened: Job | None = None
     files: Any = None
@@ -77,7 +77,10 @@ class VideoJob:
 
     def earlier(self, manifest: Manifest) -> Result | None:
         """Return the result where an earlier run made it. Raises OutputError where it is another one's."""
-        return None if self.finished is None else earlier_result(self.plan, self.finished, manifest)
+        if self.finished is None or (result := find_finished(self.plan, self.finished, manifest)) is None:
+            return None
+        confirm_result(self.finished, self.plan.sources, self.plan.target)
+        return result
 
     def open(self, manifest: Manifest) -> Job:
         """Return the job as a context, now that it is known what decides its bits."""
@@ -120,9 +123,9 @@ class VideoJob:
             self.job.add(segment)
         return segment is not None
 
-    def put_together(self, progress: Callable[[Progress], None], keep: KeepEdits) -> Result:
+    def put_together(self, progress: Callable[[Progress], None]) -> Result:
         """Write the result from its segments. Raises OSError or OseDiffError."""
-        return job_result(self.plan, self.job, self.resumed, self.started, progress, keep)
+        return job_result(self.plan, self.job, self.resumed, self.started, progress, None)
 
 
 def plan_video_job(task: Task, settings: FarmOptions) -> VideoJob:

@@ -12,7 +12,7 @@ from osediff_video.options.specs import list_stage_options
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import VideoPlan, plan_video
-from osediff_video.run.video import upscale_video
+from osediff_video.run.video import require_verified, run_video
 
 VIEW = Encoding("x264", crf=14, preset="veryfast", pix_fmt="yuv420p")
 """What every browser plays."""
@@ -29,7 +29,8 @@ def browser_clip(source: AnyPath, target: AnyPath, video: VideoOptions | None = 
     Raises an `OseDiffError` for everything that `upscale` refuses.
     """
     plain = without_stages(video or VideoOptions())
-    return upscale_video(as_path(source, "source"), as_path(target, "target"), Lanczos(), VIEW, plain).target
+    order = Order(as_path(source, "source"), as_path(target, "target"), 1.0, VIEW, plain)
+    return require_verified(run_video(order, lambda _: Lanczos())).target
 
 
 def without_stages(video: VideoOptions) -> VideoOptions:

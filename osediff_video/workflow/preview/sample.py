@@ -9,13 +9,13 @@ from image_core.errors import MediaError
 from image_core.reporting.activity import doing
 from image_core.upscalers.interface import Upscaler
 from osediff_video.job.begin import plan_run
-from osediff_video.job.finished import Finished
+from osediff_video.job.result_record import ResultRecord
 from osediff_video.job.resume import choose_job_model
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import VideoPlan
-from osediff_video.run.video import Result, upscale_planned
+from osediff_video.run.video import Result, require_verified, run_plan, run_video
 from osediff_video.sources.open import open_source
 from osediff_video.types import MILLISECOND
 from osediff_video.types.progress import Progress
@@ -60,7 +60,7 @@ class PlannedSample:
 
     order: Order
     plan: VideoPlan
-    finished: Finished | None
+    finished: ResultRecord | None
     whole: VideoOptions
     frames: int | None
 
@@ -74,7 +74,7 @@ def make_sample(
     at_s: Fraction | None,
     seconds: Fraction,
     progress: Callable[[Progress], None] = lambda _: None,
-    planned: Callable[[VideoPlan], None] = lambda _: None,
+    planned: Callable[[VideoPlan, Upscaler], None] = lambda *_: None,
 ) -> Sample:
     """Upscale a sample of a video. at_s: where it begins; None is after a third. Raises OseDiffError."""
     whole = Order(source, target, upscaler.options.scale, encoding, options)
@@ -100,14 +100,16 @@ def run_sample(
     plan: VideoPlan,
     upscaler: Upscaler,
     progress: Callable[[Progress], None],
-    planned: Callable[[VideoPlan], None] = lambda _: None,
+    planned: Callable[[VideoPlan, Upscaler], None] = lambda *_: None,
 ) -> Sample:
     """Upscale and measure. plan: the sample's, or one that writes it otherwise. Raises OseDiffError."""
     frames = sample.frames
     part = sample.order.options
-    if sample.finished or not frames:
-        result = upscale_planned(plan, upscaler, sample.finished, progress=progress, planned=planned)
-        return Sample(result, part, frames)
+    if sample.finished:
+        return Sample(run_video(sample.order, lambda _: upscaler, progress=progress), part, frames)
+    model = choose_job_model(plan, upscaler)
+    if not frames:
+        return Sample(require_verified(run_plan(plan, model, progress, planned)), part, frames)
     weight = weigh_whole(plan, sample.plan.encoder, sample.whole, frames)
     startup_s = 0.0
 
@@ -116,9 +118,8 @@ def run_sample(
         startup_s = startup_s or state.startup_s
         progress(state)
 
-    result = upscale_planned(plan, upscaler, progress=report, planned=planned)
+    result = require_verified(run_plan(plan, model, report, planned))
     once_s = min(startup_s, MOST_STARTUP * result.elapsed_s)
-    model = choose_job_model(plan, upscaler)
     sampled = result.frames * frames / (plan.output_frames(frames) or frames)  # in source frames
     frame_s = (result.elapsed_s - once_s) / estimate_job(plan, model, max(1, round(sampled)), 1.0)
     whole_s = once_s + estimate_job(plan, model, frames, frame_s)

@@ -2,15 +2,14 @@
 
 from image_core.reporting.activity import doing, get_activity, listening
 from image_core.upscalers.lanczos import Lanczos
-from osediff_video.job.edits import KeepEdits, keep_edits
-from osediff_video.job.finished import Finished
+from osediff_video.planning.order import Order
 from osediff_video.planning.plan import VideoPlan
-from osediff_video.run.video import Result, upscale_planned
+from osediff_video.run.video import Result, require_verified, run_plan, run_video
 from osediff_video.types.progress import Progress
 
 
-def run_side_job(text: str, plan: VideoPlan, finished: Finished | None = None, keep: KeepEdits = keep_edits) -> Result:
-    """Show a whole job as one activity with its percentage. Raises as `upscale_planned`."""
+def run_side_job(text: str, job: Order | VideoPlan) -> Result:
+    """Show a whole job as one activity with its percentage. Raises as `run_video`."""
     activity = get_activity()
 
     def report(state: Progress) -> None:
@@ -22,4 +21,6 @@ def run_side_job(text: str, plan: VideoPlan, finished: Finished | None = None, k
             activity.poll()
 
     with doing(text), listening(repeat):
-        return upscale_planned(plan, Lanczos(), finished, progress=report, keep=keep)
+        if isinstance(job, Order):
+            return require_verified(run_video(job, lambda _: Lanczos(), progress=report))
+        return require_verified(run_plan(job, Lanczos(), report))

@@ -23,7 +23,7 @@ from osediff_video.images.conversion import choose_background, convert_picture, 
 from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import wrap_frame
 from osediff_video.images.record import Record, describe
-from osediff_video.job.place_image import place_image
+from osediff_video.job.image_result import place_image
 from osediff_video.options.parsing import parse_crop, to_fraction
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.output_format import square_size
@@ -88,8 +88,7 @@ def still(
     """
     origin, output = as_path(source, "source"), as_path(target, "target")
     check_range("at_s", float(at_s), 0, math.inf)
-    is_named = not output.is_dir()
-    if not is_named:
+    if output.is_dir():
         output /= f"{origin.stem}_{float(at_s):g}s.png"
     check_range("scale", scale, 1, MAX_SCALE)
     part = None if crop is None else parse_crop(crop)
@@ -127,7 +126,7 @@ def still(
     first, begin = (min(round(edge * factor), all_ - own) for edge, factor, all_, own in edges)
     image = cut(keep_grey(seen[at], image), first, begin, first + size[0], begin + size[1])
     file, lost = replace(wrap_frame(image, None, info.color, find_sampling(info)), record=record).fitted(output.suffix)
-    kept = place_image(output, file, overwrite, is_named)
+    kept = place_image(output, file, overwrite)
     for note in filter(None, dict.fromkeys((describe_colors(info.color, output.suffix), *lost, *kept))):
         report(note)
     return Still(output, size[1], size[0], used, time_s)

@@ -22,7 +22,6 @@ from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import ImageFile, read_image, write_image
 from osediff_video.images.metadata import Metadata
 from osediff_video.images.restore import restore_color
-from osediff_video.job.begin import plan_run
 from osediff_video.media.writing.encoder_threads import prepend_parameter
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.parsing import to_fraction
@@ -138,13 +137,13 @@ def preview_video(planned: PlannedSample, folder: Path, upscaler: Upscaler, repo
     reports.last = Progress(0, frames, 0.0)
     even = f"{plan.width + plan.width % 2}x{plan.height + plan.height % 2}"  # all that 4:2:0 takes
     unrestored = without_stages(replace(planned.order.options, size=even))
-    run_side_job("encoding the source for comparison", *plan_run(Order(plan.path, before, 1, SOURCE_VIEW, unrestored)))
+    run_side_job("encoding the source for comparison", Order(plan.path, before, 1, SOURCE_VIEW, unrestored))
     if playable := plan_playable(planned.order, plan, after):
         sample = run_sample(planned, shorten_lookahead(playable, frames), upscaler, reports)
     else:
         sample = run_sample(planned, plan, upscaler, reports)
         conversion = Order(plan.target, after, 1, VIEW, replace(AS_IT_IS, size=even))
-        run_side_job("encoding the result for the browser", *plan_run(conversion))
+        run_side_job("encoding the result for the browser", conversion)
         plan.target.unlink()
     result = sample.result
     return Preview(before, after, result.frames, result.elapsed_s, sample.whole_s, sample.whole_bytes)

@@ -4,13 +4,13 @@ from dataclasses import replace
 from functools import cached_property
 
 from image_core.models.catalogue import BEST_FIRST, TIERS, installed, resolve_tier
+from osediff_video.job.result_record import Restored
 from osediff_video.options.model_labels import label_model
-from osediff_video.options.quoting import join_arguments
-from osediff_video.workflow.restore.records import Record
-from osediff_video.workflow.restore.redo import list_options
+from osediff_video.options.quoting import hide_folders, join_arguments
+from osediff_video.workflow.restore.records import label_used_model
 from osediff_video.workflow.restore.settings import DEFAULT_MODEL, SPECS, Settings
 
-BACKEND_FLAGS = ("--device", "--precision", "--engine")
+NO_SETTINGS = ("--device", "--precision", "--engine", "--allow-damaged")
 
 
 class Comparison:
@@ -20,26 +20,26 @@ class Comparison:
         self.asked = asked
         self.fingerprints: dict[tuple[bool, str], set[str]] = {}
 
-    def has_settings(self, record: Record, is_photo: bool) -> bool:
+    def has_settings(self, record: Restored, is_photo: bool) -> bool:
         """Return whether a result has the asked settings, apart from hints that it followed and they leave open."""
-        key = is_photo, repr(record.followed)
+        key = is_photo, repr(record.corrections)
         if key not in self.fingerprints:
-            hinted = self._add_followed(record)
+            hinted = self.add_corrections(record)
             named = (replace(hinted, model=name) for name in self._model_names)
             self.fingerprints[key] = {settings.compute_fingerprint(is_photo) for settings in named}
         return record.fingerprint in self.fingerprints[key]
 
-    def list_differences(self, record: Record, is_photo: bool) -> list[str]:
+    def list_differences(self, record: Restored, is_photo: bool) -> list[str]:
         """Return what an earlier result had or lacked, such as "model Fast" and "without --despot"."""
-        if not record.redo:  # of release 0.8.0
+        if record.options is None:
             return []
-        earlier = group_options(list_options(record.redo), is_photo)
-        asked = group_options(self._add_followed(record).list_given(), is_photo)
+        earlier = group_options(record.options, is_photo)
+        asked = group_options([*map(hide_folders, self.add_corrections(record).list_given())], is_photo)
         differences = []
-        has_other_label = record.model_label != label_model(self.asked.model_name)
+        has_other_label = label_used_model(record) != label_model(self.asked.model_name)
         is_same_model = earlier.get("--model") == asked.get("--model") or self._has_model(earlier)
         if has_other_label and not is_same_model:
-            differences.append(f"model {record.model_label}")
+            differences.append(f"model {label_used_model(record)}")
         if has_other_label or is_same_model:  # else only the option tells the two models apart
             earlier.pop("--model", None)
             asked.pop("--model", None)
@@ -50,8 +50,9 @@ class Comparison:
     def _has_model(self, options: dict[str, list[str]]) -> bool:
         return options.get("--model", [DEFAULT_MODEL])[-1] in self._model_names
 
-    def _add_followed(self, record: Record) -> Settings:
-        return self.asked.complete({name: value for name, value in record.followed if name in SPECS})
+    def add_corrections(self, record: Restored) -> Settings:
+        """Return what is asked, with the suggestions that a result has followed and that it leaves open."""
+        return self.asked.complete({name: value for name, value in record.corrections.items() if name in SPECS})
 
     @cached_property
     def _model_names(self) -> set[str]:
@@ -65,7 +66,7 @@ class Comparison:
 
 def group_options(words: list[str], is_photo: bool) -> dict[str, list[str]]:
     """Return the words of each option that shapes this kind of result, by its flag."""
-    ignored = {*BACKEND_FLAGS, *(spec.flag for spec in SPECS.values() if is_photo and not spec.images)}
+    ignored = {*NO_SETTINGS, *(spec.flag for spec in SPECS.values() if is_photo and not spec.images)}
     options: dict[str, list[str]] = {}
     flag = ""
     for word in words:

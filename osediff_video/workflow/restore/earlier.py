@@ -1,33 +1,31 @@
 """Judge the earlier results in an output folder of `restore`, and record new ones."""
 
-from collections.abc import Callable
-from dataclasses import dataclass
-from functools import partial
+import json
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import Any
 
 from image_core.errors import OutputError
 from image_core.reporting.remarks import Remark
-from image_core.storage.files import sha256
 from image_core.upscalers.interface import Upscaler
 from osediff_video.files.target import check_name, keep_sources
-from osediff_video.job.edits import Origin
-from osediff_video.job.finished import is_made_of
-from osediff_video.job.identity import compute_signature
-from osediff_video.job.made_images import record_image
+from osediff_video.job.ending import recognise
+from osediff_video.job.result_record import Restored, ResultRecord
+from osediff_video.job.result_store import RECORD, find_record, locate_part, read_restore_record
 from osediff_video.media.probe import probe
-from osediff_video.workflow.batch.records import Earlier, Records
+from osediff_video.options.quoting import hide_folders
+from osediff_video.workflow.batch.records import Earlier, Records, will_be_kept
 from osediff_video.workflow.batch.restore_item import RestoreItem
 from osediff_video.workflow.batch.task import MADE_EARLIER, Outcome, Task
 from osediff_video.workflow.inspect.look_advice import suggest_look_options
 from osediff_video.workflow.inspect.probe import read_frame
-from osediff_video.workflow.restore import records
 from osediff_video.workflow.restore.choice import drop_decided
 from osediff_video.workflow.restore.comparing import Comparison
-from osediff_video.workflow.restore.files import is_result
 from osediff_video.workflow.restore.hints import list_video_hints, select_followed
 from osediff_video.workflow.restore.matching import Match, Matcher
-from osediff_video.workflow.restore.records import Record
-from osediff_video.workflow.restore.redo import convert_paths, make_relative
+from osediff_video.workflow.restore.records import get_restored, move_record, remove_pictures
+from osediff_video.workflow.restore.redo import list_options
 from osediff_video.workflow.restore.settings import SPECS, Settings, list_words
 from osediff_video.workflow.restore.videos import list_losses
 
@@ -49,94 +47,106 @@ class FolderRecords(Records):
     def find(self, task: Task, load: Callable[[], Upscaler]) -> Earlier | None:  # noqa: ARG002 - as in Records
         assert isinstance(task, RestoreTask)
         check_name(task.target)
-        record, target, is_of_source = self.match(task)
+        record, target, _ = self.match(task)
         if not target.exists():
             return None
         keep_sources([task.source], target)
-        if record is None:
+        is_edited = record is not None and not record.result.matches([target])
+        if record is None or (is_edited and find_record(target)):  # a kill came between a new record and its rename
             return self._judge_unrecorded(task)
-        is_edited = record.is_edited(target, reads_all=False) if task.overwrite else False
-        if not is_of_source:
+        verdict = record.compare([task.source], self._has_settings(record, task.item))
+        if verdict == "outdated" and not is_edited:
+            return Earlier(target, "planned", "was made from a damaged or incomplete copy")
+        if verdict in ("outdated", "other source"):
             return Earlier(target, "failed", "was made from another or a changed file", is_edited)
-        if target.stat().st_size != record.bytes or (is_edited and record.result_hash):
-            return Earlier(target, "skipped", "was edited since it was restored", is_edited=True)
-        if not self._has_settings(record, task.item):
-            differences = ", ".join(self.comparison.list_differences(record, task.is_image))
+        if is_edited:
+            return Earlier(target, "skipped", "was edited since it was restored", is_kept=True)
+        if verdict == "other settings":
+            differences = ", ".join(self.comparison.list_differences(get_restored(record), task.is_image))
             details = f" ({differences})" if differences else ""
-            return Earlier(target, "skipped", f"was restored earlier with other options{details}", is_edited)
-        return Earlier(target, "skipped" if task.overwrite and task.restart else MADE_EARLIER, is_edited=is_edited)
+            return Earlier(target, "skipped", f"was restored earlier with other options{details}")
+        return Earlier(target, "skipped" if task.overwrite and task.restart else MADE_EARLIER, record=record)
 
-    def recognise(self, task: Task) -> Origin:
-        record, target, _ = self.match(task)
-        if target != task.target:  # another run has finished it under another name meanwhile
-            record = records.find_record(self.output, task.target)
-        if record:
-            return "edited" if record.is_edited(task.target, reads_all=True) else "result"
-        return super().recognise(task)
+    def confirm(self, task: Task, record: ResultRecord) -> None:
+        if self.output / get_restored(record).target != task.target:
+            record = move_record(self.output, record, task.target)
+        super().confirm(task, record)
 
-    def add(self, outcome: Outcome, written: Path, load: Callable[[], Upscaler]) -> None:  # noqa: ARG002 - as above
-        task = outcome.task
+    def complete(self, planned: Outcome, record: ResultRecord, written: Path, notes: Sequence[str]) -> ResultRecord:
+        task = planned.task
         assert isinstance(task, RestoreTask)
-        result_hash = sha256(written)
-        if task.is_image:
-            record_image(task.target, written, content=result_hash)
         item = task.item
+        asked = self.asked.complete({name: item.settings[name] for name in item.followed if name in item.settings})
         if task.is_image:
             suggestions = suggest_for_photo(item)
             hints = [hint for hint, _ in suggestions]
         else:
             suggestions = item.suggestions
-            hints = list_video_hints(task, self.asked)
-        record = Record(
-            task.target.relative_to(self.output).as_posix(),
-            item.summary,
-            drop_decided(suggestions, self.asked),
-            list_notes(item, outcome),
-            0.0 if task.is_image else probe(written).duration_s or 0.0,
-            records.stamp_source(task.source),
-            written.stat().st_size,
-            self.asked.compute_fingerprint(task.is_image),
-            source_name=task.source.name,
-            source_hash=sha256(task.source) if task.is_image else "",
-            source_signature="" if task.is_image else compute_signature([task.source]),
+            hints = list_video_hints(task, asked)
+        restored = Restored(
+            target=task.target.relative_to(self.output).as_posix(),
             source_path=item.name,
-            result_hash=result_hash,
-            result_signature="" if task.is_image else compute_signature([written]),
-            model=name_model(item.model, outcome.model),
-            redo=convert_paths(item.redo, partial(make_relative, folder=self.output)),
-            followed=select_followed([*self._list_earlier_hints(task), *hints], self.asked),
+            fingerprint=asked.compute_fingerprint(task.is_image),
+            options=[hide_folders(word) for word in list_options(item.redo)],
+            corrections=to_json(dict(select_followed([*self._list_earlier_hints(task), *hints], asked))),
+            model=name_model(item.model, planned.model),
+            model_name=hide_folders(item.model),
+            preset=item.preset and hide_folders(item.preset),
+            settings=to_json(dict(item.settings)),
+            summary=item.summary,
+            findings=list(item.findings),
+            suggestions=[list(suggestion) for suggestion in drop_decided(suggestions, asked)],
+            notes=list_notes(item, planned, record, notes),
+            duration_s=0.0 if task.is_image else float(probe(written).duration_s or 0),
         )
-        records.remove_pictures(self.output, task.target)
-        records.write_record(self.output, record)
+        remove_pictures(self.output, task.target)
+        return replace(record, restored=restored)
 
     def match(self, task: Task) -> Match:
         """Return the record of a task, where its result is, and whether it was made of this source. Raises OSError."""
         assert isinstance(task, RestoreTask)
         return self.matcher.match(task.item, task.target)
 
-    def _has_settings(self, record: Record, item: RestoreItem) -> bool:
-        return self.comparison.has_settings(record, item.kind == "photo")
+    def add_corrections(self, task: Task) -> Settings:
+        """Return what is asked, with the suggestions that the result at the target has followed. Raises OSError."""
+        earlier = self._read_earlier(task) if task.target.exists() else None
+        return self.comparison.add_corrections(earlier) if earlier else self.asked
+
+    def _read_earlier(self, task: Task) -> Restored | None:
+        """Return what is recorded of the result that a task replaces, which may have been moved aside already."""
+        record = read_restore_record(locate_part(self.output, task.target, RECORD))
+        if record is None or not (record.has_source([task.source]) or record.is_of_partial_copy(task.source)):
+            return None
+        return record.restored
+
+    def _has_settings(self, record: ResultRecord, item: RestoreItem) -> bool:
+        return self.comparison.has_settings(get_restored(record), item.kind == "photo")
 
     def _list_earlier_hints(self, task: Task) -> list[str]:
         """Return what was suggested for the result that is replaced, perhaps by another release."""
-        record = records.read_record(records.locate_part(self.output, task.target, "record.json"))
-        if record is None or not record.is_of(task.source):
+        if (earlier := self._read_earlier(task)) is None:
             return []
-        followed = (" ".join(list_words(name, value)) for name, value in record.followed if name in SPECS)
-        return [*followed, *(hint for hint, _ in record.suggestions)]
+        followed = (" ".join(list_words(name, value)) for name, value in earlier.corrections.items() if name in SPECS)
+        return [*followed, *(hint for hint, _ in earlier.suggestions)]
 
     def _judge_unrecorded(self, task: Task) -> Earlier | None:
         target = task.target
         # results have the names of originals, so this is no mere question of replacing
-        if not (task.overwrite or is_result(target, "photo" if task.is_image else "video")):
+        if not task.overwrite and recognise(target, exact=False) in ("empty", "foreign"):
             raise OutputError(
                 f"{target}: exists and is no result of this program; choose another output folder, or add --overwrite, "
                 "which moves it aside"
             )
-        if not task.is_image and is_made_of(target, task.source):
+        record = None if task.is_image else find_record(target, [task.source])
+        if record and (record.has_source([task.source]) or record.is_of_partial_copy(task.source)):
             return Earlier(target, "skipped") if task.overwrite else None  # its job compares the settings
-        is_kept = self.recognise(task) != "result"
-        return Earlier(target, "failed", "exists, but its record is missing or damaged", is_kept)
+        return Earlier(target, "failed", "exists, but its record is missing or damaged", will_be_kept(target))
+
+
+def to_json(settings: dict[str, Any]) -> dict[str, Any]:
+    """Return the values of options in JSON's types, without the folders of paths."""
+    values = json.loads(json.dumps(settings, default=str))
+    return {name: hide_folders(value) if isinstance(value, str) else value for name, value in values.items()}
 
 
 def name_model(asked: str, used: str) -> str:
@@ -149,11 +159,9 @@ def suggest_for_photo(item: RestoreItem) -> tuple[tuple[str, str], ...]:
     return tuple(suggest_look_options([read_frame(item.source)]))
 
 
-def list_notes(item: RestoreItem, outcome: Outcome) -> tuple[str, ...]:
+def list_notes(item: RestoreItem, planned: Outcome, record: ResultRecord, of_job: Sequence[str]) -> list[str]:
     """Return what a result lacks, without the routine remarks."""
-    notes = [*item.notes, *outcome.notes]
-    if outcome.plan and (result := outcome.result):
-        notes += [*list_losses(outcome.plan), *result.notes]
-        if result.faults or not result.complete:  # what could be read is worth keeping
-            notes.append(f"the source is damaged: {result.faults}")
-    return tuple(dict.fromkeys(note for note in notes if not isinstance(note, Remark)))
+    notes = [*item.notes, *planned.notes, *(list_losses(planned.plan) if planned.plan else ()), *of_job]
+    if record.faults:
+        notes.append(f"the source is damaged: {record.faults}")
+    return list(dict.fromkeys(note for note in notes if not isinstance(note, Remark)))

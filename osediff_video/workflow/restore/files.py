@@ -22,7 +22,7 @@ from osediff_video.sources.kinds import MORE_IMAGES, kind_of, list_visible, read
 from osediff_video.workflow.batch.library import is_made
 from osediff_video.workflow.batch.restore_item import Kind, RestoreItem
 from osediff_video.workflow.batch.walk import Found, walk
-from osediff_video.workflow.restore.records import find_record
+from osediff_video.workflow.restore.records import find_in_output
 
 LOSSY_PHOTOS = (*HEIC_IMAGES, ".jfif", ".jpe", ".jif", ".mpo")
 NO_HEIC = "HEIC needs the extra heic: pip install pillow-heif"
@@ -145,10 +145,10 @@ def choose_target(item: RestoreItem, output: Path, count_names: Callable[[Path],
     source = item.source
     short = (output / item.name).with_name(name_result(source, item.kind))
     long = short.with_name(source.name + short.suffix)
-    record = find_record(output, long)
+    record = find_in_output(output, long)
     if record and record.source_name == source.name:
         return long
-    record = find_record(output, short)
+    record = find_in_output(output, short)
     owner = record.source_name if record and record.source_name else short.name
     if owner != source.name and count_names(source.parent)[short.name.lower()] > 1:
         return long

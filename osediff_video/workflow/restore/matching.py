@@ -8,19 +8,21 @@ from functools import cached_property, lru_cache
 from pathlib import Path
 from typing import NamedTuple
 
+from osediff_video.job.content import sample_content
+from osediff_video.job.result_record import ResultRecord
+from osediff_video.job.result_store import RECORD, REPORT_FOLDER
 from osediff_video.workflow.batch.restore_item import RestoreItem
 from osediff_video.workflow.batch.walk import walk
-from osediff_video.workflow.restore import records
-from osediff_video.workflow.restore.records import Record
+from osediff_video.workflow.restore.records import find_in_output, get_restored, read_records
 
-Index = dict[tuple[str, str], list[Record]]
+Index = dict[tuple[int, str], list[ResultRecord]]
 """Records by the size and the sample of their source."""
 
 
 class Match(NamedTuple):
     """Hold a record, where its result is now, and whether that was made of the source."""
 
-    record: Record | None
+    record: ResultRecord | None
     target: Path
     is_of_source: bool
 
@@ -28,55 +30,59 @@ class Match(NamedTuple):
 class Matcher:
     """Find the result of each source. has_settings: whether a record has what is asked for an item."""
 
-    def __init__(self, output: Path, has_settings: Callable[[Record, RestoreItem], bool]) -> None:
+    def __init__(self, output: Path, has_settings: Callable[[ResultRecord, RestoreItem], bool]) -> None:
         self.output = output
         self.has_settings = has_settings
         self.owners: dict[str, Path] = {}  # identical sources each get a result of their own
 
     def match(self, item: RestoreItem, target: Path) -> Match:
         """Return the result that has the settings, else the one at the target, else any other. Raises OSError."""
-        record = records.find_record(self.output, target)
-        own = Match(record, target, record is not None and record.is_of(item.source))
+        record = find_in_output(self.output, target)
+        own = Match(record, target, record is not None and record.has_source([item.source]))
         found = own
         if not (item.is_named or self._is_finished(own, item)):
             found = self._find_other(item, own) or own
         if found.record and found.is_of_source:
-            self.owners[found.record.target] = item.source
+            self.owners[get_restored(found.record).target] = item.source
         return found
 
     def _is_finished(self, match: Match, item: RestoreItem) -> bool:
         if match.record is None or not match.is_of_source:
             return False
-        return self.has_settings(match.record, item) and match.target.stat().st_size == match.record.bytes
+        return self.has_settings(match.record, item) and match.record.result.matches([match.target])
 
     def _find_other(self, item: RestoreItem, own: Match) -> Match | None:
-        similar = self._index.get(records.drop_date(records.stamp_source(item.source)), [])
+        content = sample_content([item.source])
+        similar = self._index.get((content.size, content.sample), [])
         suitable = [record for record in similar if self.has_settings(record, item)]
         for record, target in self._locate_results(suitable, item, own.target.suffix):
-            if record.describes(target):
+            if record.result.matches([target]):
                 return Match(record, target, True)
         if not own.is_of_source:
             for record, target in self._locate_results(similar, item, own.target.suffix):
                 return Match(record, target, True)
         return None
 
-    def _locate_results(self, similar: list[Record], item: RestoreItem, suffix: str) -> Iterator[tuple[Record, Path]]:
+    def _locate_results(
+        self, similar: list[ResultRecord], item: RestoreItem, suffix: str
+    ) -> Iterator[tuple[ResultRecord, Path]]:
         """Yield the records that belong to an item, each with its result. Those made under its name come first."""
-        for record in sorted(similar, key=lambda one: one.source_path != item.name):
-            if self.owners.get(record.target, item.source) != item.source:
+        for record in sorted(similar, key=lambda one: get_restored(one).source_path != item.name):
+            name = get_restored(record).target
+            if self.owners.get(name, item.source) != item.source:
                 continue
-            if Path(record.target).suffix.lower() != suffix.lower() or has_other_source(record, item):
+            if Path(name).suffix.lower() != suffix.lower() or has_other_source(record, item):
                 continue
-            if record.is_of(item.source) and (target := self._locate_result(record)):
+            if record.has_source([item.source]) and (target := self._locate_result(record)):
                 yield record, target
 
-    def _locate_result(self, record: Record) -> Path | None:
+    def _locate_result(self, record: ResultRecord) -> Path | None:
         """Return the result of a record, under its name or another."""
-        if (target := self.output / record.target).exists():
-            return target if records.find_record(self.output, target) == record else None
-        paths = (path for path in self._results_by_size.get(record.bytes, ()) if path.exists())
-        unrecorded = (path for path in paths if records.find_record(self.output, path) is None)
-        return next(filter(record.describes, unrecorded), None)
+        if (target := self.output / get_restored(record).target).exists():
+            return target if find_in_output(self.output, target) == record else None
+        paths = (path for path in self._results_by_size.get(record.result.size, ()) if path.exists())
+        unrecorded = (path for path in paths if find_in_output(self.output, path) is None)
+        return next((path for path in unrecorded if record.result.matches([path], exact=True)), None)
 
     @cached_property
     def _index(self) -> Index:
@@ -94,9 +100,9 @@ class Matcher:
 def stamp_records(output: Path) -> frozenset[tuple[str, int]]:
     """Return the name and the date of each record, which is much quicker than to read them."""
     stamps = set()
-    with suppress(OSError), os.scandir(output / records.FOLDER) as entries:
+    with suppress(OSError), os.scandir(output / REPORT_FOLDER) as entries:
         for entry in entries:
-            if entry.name.endswith("-record.json"):
+            if entry.name.endswith(RECORD):
                 with suppress(OSError):  # another run has moved it
                     stamps.add((entry.name, entry.stat().st_mtime_ns))
     return frozenset(stamps)
@@ -105,8 +111,8 @@ def stamp_records(output: Path) -> frozenset[tuple[str, int]]:
 @lru_cache(1)  # the web UI makes a restorer for each file
 def index_records(output: Path, stamps: frozenset[tuple[str, int]]) -> Index:  # noqa: ARG001 - part of the key
     index: Index = {}
-    for record in sorted(records.read_records(output), key=lambda one: Path(one.target).with_suffix("")):
-        index.setdefault(records.drop_date(record.source_stamp), []).append(record)
+    for record in sorted(read_records(output), key=lambda one: Path(get_restored(one).target).with_suffix("")):
+        index.setdefault((record.source.size, record.source.sample), []).append(record)
     return index
 
 
@@ -115,9 +121,10 @@ def find_root(item: RestoreItem) -> Path:
     return item.source.parents[min(len(Path(item.name).parts), len(item.source.parents)) - 1]
 
 
-def has_other_source(record: Record, item: RestoreItem) -> bool:
+def has_other_source(record: ResultRecord, item: RestoreItem) -> bool:
     """Return whether the recorded source is still there, so that the item is its copy and not its new name."""
-    former = find_root(item) / (record.source_path or Path(record.target).parent / record.source_name)
+    restored = get_restored(record)
+    former = find_root(item) / (restored.source_path or Path(restored.target).parent / record.source_name)
     return former.is_file() and (former.parent != item.source.parent or not is_same_name(former, item.source))
 
 

@@ -10,11 +10,12 @@ from PIL import Image
 
 from image_core.images import ImageArray, to_eight_bit
 from osediff_video.images.image_file import ImageFile, read_image
+from osediff_video.job.result_store import locate_part
 from osediff_video.options.video import VideoOptions
 from osediff_video.sources.open import open_source
 from osediff_video.workflow.batch.task import Task
 from osediff_video.workflow.inspect.probe import read_video_frame
-from osediff_video.workflow.restore.records import AFTER, BEFORE, FULL_AFTER, FULL_BEFORE, locate_part
+from osediff_video.workflow.restore.records import AFTER, BEFORE, FULL_AFTER, FULL_BEFORE
 
 PREVIEW_SIZE = 1120, 840
 LARGEST_JPEG = 65500, 65500

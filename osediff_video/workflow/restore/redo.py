@@ -5,14 +5,17 @@ from contextlib import suppress
 from os.path import relpath
 from pathlib import Path
 
+from osediff_video.options.quoting import hide_folders
 from osediff_video.workflow.batch.restore_item import RestoreItem
 from osediff_video.workflow.restore.matching import find_root
-from osediff_video.workflow.restore.records import Record
 
-# Records store the command, so the order of its words is fixed.
+# The places of the paths in the command
 SOURCE = 2
 OUTPUT = 4
 ROOT = 6
+
+ORIGINALS = "ORIGINALS"
+"""Stands in the report for the folder that was named, whose place the output folder must not tell."""
 
 
 def build_redo(item: RestoreItem, output: Path, options: Sequence[str]) -> tuple[str, ...]:
@@ -52,8 +55,9 @@ def protect_path(path: str) -> str:
     return f"./{path}" if path.startswith(("-", "~")) else path
 
 
-def aim_at_result(record: Record) -> tuple[str, ...]:
-    """Return a record's command with the result as its output, since a source may have several."""
-    if len(record.redo) <= OUTPUT:  # of release 0.8.0
-        return ()
-    return *record.redo[:OUTPUT], protect_path(record.target), *record.redo[OUTPUT + 1 :]
+def build_report_command(source_path: str, target: str, options: Sequence[str]) -> tuple[str, ...]:
+    """Return the command for one source, for use in the output folder. source_path: below `ORIGINALS`."""
+    words = ["osediff-video", "restore", f"{ORIGINALS}/{source_path}", "-o", protect_path(target)]
+    if "/" in source_path:
+        words += ["--root", ORIGINALS]
+    return *words, *map(hide_folders, options), "--overwrite"

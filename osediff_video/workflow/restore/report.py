@@ -3,7 +3,6 @@
 import os
 import re
 from collections.abc import Iterator, Sequence
-from functools import partial
 from html import escape
 from pathlib import Path
 from urllib.parse import quote
@@ -11,22 +10,24 @@ from urllib.parse import quote
 from image_core.errors import OutputError
 from image_core.models.catalogue import advise_best
 from image_core.storage.files import replacing
+from osediff_video.job.result_record import Restored, ResultRecord
+from osediff_video.job.result_store import REPORT_FOLDER, locate_part
 from osediff_video.options.model_labels import label_model
 from osediff_video.options.quoting import join_arguments
 from osediff_video.sources.folder import natural_order
 from osediff_video.workflow.batch.restore_item import RestoreItem
+from osediff_video.workflow.restore.matching import find_root
 from osediff_video.workflow.restore.pictures import BROWSER_IMAGES
 from osediff_video.workflow.restore.records import (
     AFTER,
     BEFORE,
-    FOLDER,
     FULL_AFTER,
     FULL_BEFORE,
-    Record,
-    locate_part,
+    get_restored,
+    label_used_model,
     read_records,
 )
-from osediff_video.workflow.restore.redo import aim_at_result, convert_paths, make_relative
+from osediff_video.workflow.restore.redo import ORIGINALS, OUTPUT, build_report_command, list_options
 from osediff_video.workflow.restore.settings import DEFAULT_MODEL, SPECS
 
 NAME = "restore-report.html"
@@ -37,21 +38,21 @@ HOW_TO_REDO = "<p>To follow a suggestion, open the file in the web UI and accept
 
 def write_page(output: Path, others: Sequence[RestoreItem]) -> Path | None:
     """Write the report if there are results. others: the files without one. Raises OutputError."""
-    records = [record for record in read_records(output) if (output / record.target).exists()]
-    records.sort(key=lambda one: (Path(one.target).parent, natural_order(Path(one.target))))
+    records = [record for record in read_records(output) if (output / get_restored(record).target).exists()]
+    records.sort(key=order_in_report)
     if not records:
         return None
     count = "1 file" if len(records) == 1 else f"{len(records)} files"
-    advice = format_advice(records)
-    if any(record.suggestions for record in records):
+    advice = format_advice([get_restored(record) for record in records])
+    if any(get_restored(record).suggestions for record in records):
         advice = HOW_TO_REDO + advice
     head = (STATIC / "head.html").read_text(encoding="utf-8")
     try:
         for name in ("style.css", "viewer.js"):
-            (output / FOLDER / name).write_bytes((STATIC / name).read_bytes())
+            (output / REPORT_FOLDER / name).write_bytes((STATIC / name).read_bytes())
         # a name may not be valid UTF-8
         with replacing(output / NAME) as part, part.open("w", encoding="utf-8", errors="replace") as file:
-            file.write(head.format(title=escape(output.name), folder=FOLDER, count=count, advice=advice))
+            file.write(head.format(title=escape(output.name), folder=REPORT_FOLDER, count=count, advice=advice))
             file.writelines(format_others(output, others))
             for record in records:
                 file.writelines(format_record(output, record))
@@ -60,10 +61,15 @@ def write_page(output: Path, others: Sequence[RestoreItem]) -> Path | None:
         raise OutputError(f"{output / NAME}: cannot be written ({error.strerror})") from error
 
 
-def format_advice(records: Sequence[Record]) -> str:
+def order_in_report(record: ResultRecord) -> tuple[Path, object]:
+    target = Path(get_restored(record).target)
+    return target.parent, natural_order(target)
+
+
+def format_advice(records: Sequence[Restored]) -> str:
     """Return a paragraph that names the model `best`, if the standard model made a result."""
     standard = label_model(DEFAULT_MODEL)
-    if not any(record.model_label == standard for record in records):
+    if not any(label_used_model(record) == standard for record in records):
         return ""
     steps = re.sub("`(.*)`", r"<code>\1</code>", escape(advise_best()))
     advice = f"<p>For more detail than {standard} gives, choose the model Best.</p>\n"
@@ -71,7 +77,8 @@ def format_advice(records: Sequence[Record]) -> str:
 
 
 def format_command(words: Sequence[str]) -> str:
-    return fold_for_terminal(f"Run in this folder: <code>{escape(join_arguments(words))}</code>")
+    place = f"Run in this folder, with the folder of the originals in place of {ORIGINALS}"
+    return fold_for_terminal(f"{place}: <code>{escape(join_arguments(words))}</code>")
 
 
 def fold_for_terminal(html: str) -> str:
@@ -87,23 +94,36 @@ def format_others(output: Path, items: Sequence[RestoreItem]) -> Iterator[str]:
     for item in items:
         name = (Path(item.name).parent / item.source.name).as_posix()
         reason = "not finished; repeat the command to resume" if item.state == "planned" else item.summary
+        reason = drop_folders(reason, [find_root(item), output])
         advice = ""
         if item.needs_overwrite:
-            command = convert_paths(item.redo, partial(make_relative, folder=output))
+            target = Path(item.redo[OUTPUT]).relative_to(output).as_posix()
+            command = build_report_command(name, target, list_options(item.redo))
             advice = f". It is kept unless you replace it.{format_command(command)}"
         yield f'<li class="{item.state}">{escape(name)}: <span>{escape(reason)}</span>{advice}</li>\n'
     yield "</ul></details>\n"
 
 
-def format_record(output: Path, record: Record) -> Iterator[str]:
-    yield f'<article><h2><a href="{link_result(record)}">{escape(record.target)}</a></h2>\n'
-    model = f" Model: {escape(record.model_label)}." if record.model else ""
-    yield f"<p>{escape(record.summary)}.{model}</p>\n"
-    yield from format_pair(output, record)
-    for option, reason in record.suggestions:
+def drop_folders(text: str, folders: Sequence[Path]) -> str:
+    """Return a message without the folders above these, and without the user's home folder."""
+    above = {parent for folder in (*folders, Path.home() / "any") for parent in folder.parents[:-1]}
+    for folder in sorted(map(str, above), key=len, reverse=True):
+        text = text.replace(folder + os.sep, "")
+    return text
+
+
+def format_record(output: Path, record: ResultRecord) -> Iterator[str]:
+    restored = get_restored(record)
+    yield f'<article><h2><a href="{link_result(restored)}">{escape(restored.target)}</a></h2>\n'
+    model = f" Model: {escape(label_used_model(restored))}." if restored.model else ""
+    yield f"<p>{escape(restored.summary)}.{model}</p>\n"
+    yield from format_pair(output, restored, record.result.size)
+    source_path = restored.source_path or (Path(restored.target).parent / record.source_name).as_posix()
+    command = build_report_command(source_path, restored.target, restored.options or ())
+    for option, reason in restored.suggestions:
         yield f'<p class="suggestion">{escape(reason)}. Try {escape(name_setting(option))}.</p>\n'
-        yield format_command([*aim_at_result(record), *option.split()])
-    for note in record.notes:
+        yield format_command([*command, *option.split()])
+    for note in restored.notes:
         yield f'<p class="note">{escape(note)}</p>\n'
     yield "</article>\n"
 
@@ -115,18 +135,18 @@ def name_setting(option: str) -> str:
     return f"“{label}: {value}”" if value else f"“{label}”"
 
 
-def format_pair(output: Path, record: Record) -> Iterator[str]:
+def format_pair(output: Path, record: Restored, size: int) -> Iterator[str]:
     """Yield the previews of a result, each with the address of its full picture for the zoom."""
     target = output / record.target
 
     def link(part: str) -> str:
         path = locate_part(output, target, part)
-        return f"{FOLDER}/{path.name}" if path.is_file() else ""
+        return f"{REPORT_FOLDER}/{path.name}" if path.is_file() else ""
 
     full_before = link(FULL_BEFORE)
     full_after = link(FULL_AFTER)
     is_shown = target.suffix.lower() in BROWSER_IMAGES
-    if not full_after and is_shown and target.stat().st_size == record.bytes:  # an edit may have cropped it
+    if not full_after and is_shown and target.stat().st_size == size:  # an edit may have cropped it
         full_after = link_result(record)
     is_shifted = not full_before and SPECS["stabilize"].stage in record.summary  # as earlier releases stored it
     yield '<div class="pair apart">\n' if is_shifted else '<div class="pair">\n'
@@ -138,5 +158,5 @@ def format_pair(output: Path, record: Record) -> Iterator[str]:
     yield "</div>\n"
 
 
-def link_result(record: Record) -> str:
+def link_result(record: Restored) -> str:
     return f"./{quote(os.fsencode(record.target))}"

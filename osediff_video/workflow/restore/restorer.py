@@ -12,6 +12,8 @@ from image_core.errors import OseDiffError
 from image_core.options.arguments import AnyPath, check_arguments
 from image_core.options.upscale import Engine, Precision
 from image_core.upscalers.interface import Upscaler
+from osediff_video.job.result_record import ResultRecord
+from osediff_video.job.result_store import locate_part
 from osediff_video.media.probe import probe
 from osediff_video.planning.presets import read_preset
 from osediff_video.planning.room import check_disk
@@ -21,7 +23,8 @@ from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.planning import read_image_size
 from osediff_video.workflow.batch.restore_item import RestoreItem
-from osediff_video.workflow.batch.runner import FILE_ERRORS, Runner, describe_failure
+from osediff_video.workflow.batch.runner import FILE_ERRORS, Runner, describe_failure, describe_sidecar_failure
+from osediff_video.workflow.batch.sidecars import check_sidecars, copy_sidecars
 from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
 from osediff_video.workflow.restore import records
 from osediff_video.workflow.restore import report as page
@@ -32,7 +35,6 @@ from osediff_video.workflow.restore.photos import choose_for_photo, takes_best
 from osediff_video.workflow.restore.pictures import write_pictures
 from osediff_video.workflow.restore.redo import build_redo
 from osediff_video.workflow.restore.settings import NO_PRESET, Settings
-from osediff_video.workflow.restore.sidecars import check_sidecars, copy_sidecars
 from osediff_video.workflow.restore.videos import choose_for_video, list_losses
 
 
@@ -147,16 +149,20 @@ class Restorer:
         if item.state != "found":
             return item
         try:
-            if (choice := self._choose(checked.task)) is None:
+            asked = self.records.add_corrections(checked.task)
+            followed = tuple(name for name in asked.values if name not in self.asked.values)
+            item = replace(item, followed=followed, redo=self._list_redo(item, checked.task.target, asked))
+            if (choice := self._choose(checked.task, asked)) is None:
                 return replace(item, state="skipped", summary="already 4K; --scale 1 restores it at that size")
-            checked = replace(checked, task=self._build_task(item, choice.settings), source_size=choice.source_size)
+            task = replace(self._build_task(item, choice.settings), overwrite=checked.task.overwrite)
+            checked = replace(checked, task=task, source_size=choice.source_size)
             planned = self.runner.complete_plan(checked, estimate, choice.opened)
             if planned.state != "planned":
                 return self._apply(item, planned)
-            item = self._describe(item, choice, planned)
+            item = self._describe(item, choice, planned, asked)
             item = replace(item, notes=(*item.notes, *check_sidecars(item.source, self.asked.video.strict)))
             if item.kind == "photo" and not quick:
-                item = replace(item, suggestions=drop_decided(suggest_for_photo(item), self.asked))
+                item = replace(item, suggestions=drop_decided(suggest_for_photo(item), asked))
         except FILE_ERRORS as error:
             return self._apply(item, describe_failure(checked.task, error))
         return item
@@ -167,11 +173,11 @@ class Restorer:
 
         progress: as in `upscale`; a photograph counts as 100 frames.
         """
-        if item.state not in ("planned", MADE_EARLIER) or item.target is None:
+        if item.state == MADE_EARLIER or item.is_damaged:
+            return self.finish(self.runner.confirm(self._build_task(item, self.asked)))
+        if item.state != "planned" or item.target is None:
             return item
         self.callbacks.progress = (lambda _, state: progress(state)) if progress else None
-        if item.state == MADE_EARLIER:
-            return self.finish(Outcome(self._build_task(item, self.asked), MADE_EARLIER))
         return self.finish(self.runner.run(self.build_task(item)))
 
     def run_all(
@@ -185,7 +191,7 @@ class Restorer:
         updated, progress: as in `restore`.
         """
         for item in items:
-            if item.state == MADE_EARLIER:
+            if item.state == MADE_EARLIER or item.is_damaged:
                 updated(self.run(item))
         tasks = [self.build_task(item) for item in items if item.state == "planned"]
 
@@ -217,19 +223,23 @@ class Restorer:
         task = outcome.task
         assert isinstance(task, RestoreTask)
         item = replace(task.item, target=task.target)
-        if outcome.state not in (MADE_NOW, MADE_EARLIER):
+        if not outcome.has_result:
             return self._apply(item, outcome)
+        is_new = outcome.state == MADE_NOW or bool(outcome.result and not outcome.result.already_finished)
         try:
-            record, target, _ = self.records.match(task)
-            if record and target == task.target:
-                item = replace(item, suggestions=record.suggestions, notes=record.notes, duration_s=record.duration_s)
-                if self.output / record.target != task.target:
-                    records.move_record(self.output, record, task.target)
-            item = replace(item, notes=(*item.notes, *self._copy_sidecars(task, outcome.state == MADE_NOW)))
-            self._write_pictures(task, item.duration_s, outcome.state == MADE_NOW)
-            return replace(item, state=outcome.state, seconds=outcome.seconds, bytes=task.target.stat().st_size)
+            copy_sidecars(task.source, task.target, not task.is_image, overwrite=is_new and task.overwrite)
+        except OSError as error:
+            return self._apply(item, describe_sidecar_failure(task, error))
         except FILE_ERRORS as error:
             return self._apply(item, describe_failure(task, error))
+        try:
+            if record := records.find_in_output(self.output, task.target):
+                item = recall_notes(item, record)
+            self._write_pictures(task, item.duration_s, is_new)
+            item = replace(item, state=outcome.state, seconds=outcome.seconds, bytes=task.target.stat().st_size)
+        except FILE_ERRORS as error:
+            return self._apply(item, describe_failure(task, error))
+        return self._apply(item, outcome) if outcome.is_damaged else item
 
     @check_arguments
     def write_page(self, items: Iterable[RestoreItem] = ()) -> Path | None:
@@ -239,34 +249,26 @@ class Restorer:
         """
         return page.write_page(self.output, [item for item in items if not self._has_result(item)])
 
-    def _copy_sidecars(self, task: Task, is_new: bool) -> list[str]:
-        """Return a note if that fails; the result counts without them, unless nothing may be lost."""
-        try:
-            copy_sidecars(task.source, task.target, not task.is_image, overwrite=is_new and task.overwrite)
-        except OSError as error:
-            if task.video.strict:
-                raise
-            return [f"its sidecar files cannot be copied ({error.strerror}); run the same command again"]
-        return []
-
     def _write_pictures(self, task: Task, duration_s: float, is_new: bool) -> None:
-        if records.locate_part(self.output, task.target, records.AFTER).is_file():
+        if locate_part(self.output, task.target, records.AFTER).is_file():
             return
         with suppress(OseDiffError):  # a damaged source may not be readable there; its result still counts
-            if not (is_new or task.is_image) and (choice := self._choose(task)):  # for the automatic crop
+            if not (is_new or task.is_image) and (
+                choice := self._choose(task, self.records.add_corrections(task))
+            ):  # for the automatic crop
                 task = replace(task, video=choice.settings.video)
             write_pictures(self.output, task, duration_s)
 
     def _check(self, item: RestoreItem) -> tuple[RestoreItem, Outcome]:
         checked = self.runner.check(self._build_task(item, self.asked))
         target = checked.task.target
-        item = replace(item, target=target, redo=self._list_redo(item, target))
+        item = replace(item, target=target, redo=self._list_redo(item, target, self.asked))
         return item if checked.state == "planned" else self._apply(item, checked), checked
 
-    def _choose(self, task: Task) -> Choice | None:
+    def _choose(self, task: Task, asked: Settings) -> Choice | None:
         if task.is_image:
-            return choose_for_photo(task.source, self.asked, self._uses_best)
-        return choose_for_video(task.source, task.target, self.asked, self.restart)
+            return choose_for_photo(task.source, asked, self._uses_best)
+        return choose_for_video(task.source, task.target, asked, self.restart)
 
     @cached_property
     def _uses_best(self) -> bool:
@@ -274,8 +276,8 @@ class Restorer:
 
     def _has_result(self, item: RestoreItem) -> bool:
         if item.state == "skipped" and item.target:
-            return records.find_record(self.output, item.target) is not None
-        return item.state in (MADE_NOW, MADE_EARLIER)
+            return records.find_in_output(self.output, item.target) is not None
+        return item.state in (MADE_NOW, MADE_EARLIER) or item.is_damaged
 
     def _build_task(self, item: RestoreItem, settings: Settings) -> RestoreTask:
         assert item.target is not None
@@ -292,33 +294,33 @@ class Restorer:
             self.restart,
             creates_folder=True,
             copies_subtitles=video.slowdown == 1 and not video.start_s,  # else their times would be wrong
-            accepts_damage=True,
             planned_s=item.seconds,
             derived=self.asked.unnamed,
-            is_named=False,
             item=item,
         )
 
     def _apply(self, item: RestoreItem, outcome: Outcome) -> RestoreItem:
         """Return the item as finished, skipped or failed."""
-        has_result = outcome.state == MADE_EARLIER or outcome.is_blocked
         with suppress(OSError):  # `run` reports it
-            if has_result and (record := self.records.match(outcome.task)[0]):
-                item = replace(item, followed=tuple(name for name, _ in record.followed))
+            if (outcome.has_result or outcome.is_blocked) and (record := self.records.match(outcome.task).record):
+                item = replace(item, followed=tuple(records.get_restored(record).corrections))
+                if outcome.has_result:
+                    item = recall_choice(recall_notes(item, record), record)
                 if outcome.state == MADE_EARLIER:
-                    return replace(item, state=MADE_EARLIER, summary=record.summary, duration_s=record.duration_s)
+                    return replace(item, state=MADE_EARLIER)
         reason = outcome.reason.removeprefix(f"{item.source}: ")
-        return replace(item, state=outcome.state, summary=reason, needs_overwrite=outcome.is_blocked)
+        item = replace(item, needs_overwrite=outcome.is_blocked, is_damaged=outcome.is_damaged)
+        return replace(item, state=outcome.state, summary=reason)
 
     def _list_backend(self) -> list[str]:
         return [f"--{name}={value}" for name, value in self.runner.models.backend.items() if value != "auto"]
 
-    def _list_redo(self, item: RestoreItem, target: Path) -> tuple[str, ...]:
+    def _list_redo(self, item: RestoreItem, target: Path, asked: Settings) -> tuple[str, ...]:
         has_other_name = item.is_named or target != item.target
-        output = target if has_other_name and records.find_record(self.output, target) else self.output
-        return build_redo(item, output, [*self.asked.list_given(), *self._list_backend()])
+        output = target if has_other_name and records.find_in_output(self.output, target) else self.output
+        return build_redo(item, output, [*asked.list_given(), *self._list_backend()])
 
-    def _describe(self, item: RestoreItem, choice: Choice, planned: Outcome) -> RestoreItem:
+    def _describe(self, item: RestoreItem, choice: Choice, planned: Outcome, asked: Settings) -> RestoreItem:
         settings = choice.settings
         is_photo = item.kind == "photo"
         command = ["osediff-video", "image" if is_photo else "upscale", str(item.source), "-o", str(item.target)]
@@ -336,12 +338,32 @@ class Restorer:
             model=settings.model_name,
             settings=settings.values,
             command=tuple(command),
-            suggestions=drop_decided(choice.suggestions, self.asked),
+            suggestions=drop_decided(choice.suggestions, asked),
             notes=list_losses(planned.plan) if planned.plan else (),
             seconds=planned.seconds,
             bytes=planned.bytes,
             replaces=planned.reason,
         )
+
+
+def recall_choice(item: RestoreItem, record: ResultRecord) -> RestoreItem:
+    """Return an item with what was found in its source and chosen for its result."""
+    restored = records.get_restored(record)
+    return replace(
+        item,
+        summary=restored.summary,
+        findings=tuple(restored.findings),
+        model=restored.model_name,
+        preset=restored.preset,
+        settings=restored.settings,
+    )
+
+
+def recall_notes(item: RestoreItem, record: ResultRecord) -> RestoreItem:
+    """Return an item with what is known only once its result is made."""
+    restored = records.get_restored(record)
+    suggestions = tuple((option, reason) for option, reason in restored.suggestions)
+    return replace(item, suggestions=suggestions, notes=tuple(restored.notes), duration_s=restored.duration_s)
 
 
 def read_settings(item: RestoreItem) -> Settings:

@@ -86,6 +86,7 @@ class Settings:
     def compute_fingerprint(self, is_photo: bool) -> str:
         """Return a hash of what was given for this kind of file."""
         given = {**self.preset.given, **self.values}
+        given.pop("allow_damaged", None)  # it accepts a result, and does not ask for another
         values = {name: given[name] for name, spec in SPECS.items() if name in given and (spec.images or not is_photo)}
         text = json.dumps([self.model_name, values], sort_keys=True, default=str)
         return hashlib.sha256(text.encode()).hexdigest()[:16]

@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Any
 
 from image_core.images import to_eight_bit
-from osediff_video.job.identity import stamp_of
 from osediff_video.job.other_container import read_unfinished
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.fields import Fields
@@ -18,6 +17,7 @@ from osediff_video.planning.output_format import square_size
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.sources.animation import AnimationSource, is_animation
 from osediff_video.sources.aspect import sd_aspects, with_aspect
+from osediff_video.sources.identity import stamp_of
 from osediff_video.sources.open import open_source
 from osediff_video.types import VideoInfo
 from osediff_video.workflow.inspect.film.advice import ADVICE, Verdict, judge_evidence

@@ -28,7 +28,6 @@ from osediff_video.options.video import VideoOptions
 from osediff_video.pipeline.prompts import prepare_prompts
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import plan_video
-from osediff_video.run.video import upscale_video
 from osediff_video.shots.prompts import (
     ScenePrompts,
     ShotPrompt,
@@ -38,6 +37,7 @@ from osediff_video.shots.prompts import (
 )
 from osediff_video.shots.scenes import Scenes
 from osediff_video.types import Frame
+from tests.support.jobs import upscale_video
 from tests.support.media_files import read, sample_image, write_video
 
 pytestmark = pytest.mark.integration

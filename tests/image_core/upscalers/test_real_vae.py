@@ -28,9 +28,9 @@ from image_core.upscalers.load import load_bundle
 from osediff_video.flow.matching import Match
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
-from osediff_video.run.video import upscale_video
 from tests.image_core.device.test_attention import use_chunks
 from tests.support import real_vae
+from tests.support.jobs import upscale_video
 from tests.support.media_files import read
 from tests.support.pans import lossless_video
 from tests.support.real_vae import SumsInFloat32, flicker_and_sharpness, tone_error

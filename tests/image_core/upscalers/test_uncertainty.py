@@ -21,8 +21,8 @@ from image_core.upscalers.one_step import OneStepUpscaler
 from image_core.upscalers.uncertainty import estimate_noise, measure_spread
 from osediff_video.images.uncertainty_maps import UNITS_PER_LEVEL, overlay, overlay_path, top_level
 from osediff_video.options.video import VideoOptions
-from osediff_video.run.video import upscale_video
 from osediff_video.stages.upscale.uncertainty import write_uncertainty
+from tests.support.jobs import upscale_video
 from tests.support.media_files import FAST, sample_image, write_video
 
 STD, GAIN = 0.05, 0.3

@@ -16,7 +16,7 @@ from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.images.restore import check_size_fits
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
-from osediff_video.run.video import upscale_video
+from tests.support.jobs import upscale_video
 from tests.support.media_files import sample_image, write_video
 from tests.support.plain_resize import PlainResize
 

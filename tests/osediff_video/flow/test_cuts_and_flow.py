@@ -13,10 +13,10 @@ from osediff_video.flow.matching import match_images
 from osediff_video.flow.warp import resize_flow, warp
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
-from osediff_video.run.video import upscale_video
 from osediff_video.shots.cuts import SETTLED, mark_cuts, mark_listed_cuts, read_cut_list
 from osediff_video.stages.motion import Motion
 from osediff_video.types import Frame
+from tests.support.jobs import upscale_video
 from tests.support.media_files import copy, info, read, write_video
 from tests.support.pans import frames, lossless_video, pan, scene, view
 from tests.support.plain_resize import PlainResize

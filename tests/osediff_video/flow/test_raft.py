@@ -14,8 +14,8 @@ from image_core.errors import CheckpointError
 from osediff_video.flow.raft import load_raft, torchvision_names
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
-from osediff_video.run.video import upscale_video
 from osediff_video.types import Frame
+from tests.support.jobs import upscale_video
 from tests.support.media_files import read, write_video
 from tests.support.plain_resize import PlainResize
 from tests.support.stages import with_motion

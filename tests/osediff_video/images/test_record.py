@@ -13,8 +13,8 @@ from osediff_video import __version__, upscale_image
 from osediff_video.images.image_file import read_image
 from osediff_video.images.record import CREDENTIALS, Record, describe, with_record
 from osediff_video.options.video import VideoOptions
-from osediff_video.run.video import upscale_video
 from tests.cli.test_cli import run
+from tests.support.jobs import upscale_video
 from tests.support.media_files import FAST, sample_image, write_video
 from tests.support.plain_resize import PlainResize
 

@@ -18,7 +18,6 @@ from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import plan_video
-from osediff_video.run.video import upscale_video
 from osediff_video.sources.folder import FolderSource
 from osediff_video.sources.kinds import kind_of
 from osediff_video.workflow.cluster.assemble import assemble_job
@@ -26,6 +25,7 @@ from osediff_video.workflow.cluster.planning import plan_job
 from osediff_video.workflow.cluster.segment_range import make_range
 from tests.osediff_video.job.test_job import content, stopped_copy
 from tests.support import odd_clocks, woven
+from tests.support.jobs import upscale_video
 from tests.support.media_files import copy, sample_image, write_video
 from tests.support.plain_resize import PlainResize
 

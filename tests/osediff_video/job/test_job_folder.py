@@ -20,8 +20,9 @@ from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import plan_video
-from osediff_video.run.video import upscale_planned, upscale_video
+from osediff_video.run.video import run_plan
 from tests.osediff_video.job.test_job import UNEVEN, content, stopped_copy
+from tests.support.jobs import upscale_video
 from tests.support.media_files import FAST, copy, packets, read, sample_image, write_video
 from tests.support.plain_resize import PlainResize
 from tests.support.tiny_lite import random_generator, upscaler
@@ -246,7 +247,7 @@ def test_a_long_video_is_resumed_near_the_place_and_not_from_its_start(tmp_path)
             yield frame
 
     plan.source.decode = counted
-    result = upscale_planned(plan, PlainResize())
+    result = run_plan(plan, PlainResize())
     assert result.resumed == 125 and len(decoded) < 120
     assert [f.image.tobytes() for f in read(target)] == [f.image.tobytes() for f in read(whole)]
 
@@ -337,10 +338,11 @@ def test_the_same_call_again_finds_its_result_finished(video, tmp_path):
         copy(source, target)
 
 
-def test_a_result_that_misses_something_is_not_taken_for_finished(video, tmp_path):
+def test_a_result_that_misses_something_says_so_again(video, tmp_path):
     source, target = tmp_path / "in.mp4", tmp_path / "out.mkv"
     copy(video, tmp_path / "whole.mp4")  # its index stands at the beginning
     source.write_bytes((tmp_path / "whole.mp4").read_bytes()[: (tmp_path / "whole.mp4").stat().st_size // 2])
-    assert not copy(source, target).complete
-    with pytest.raises(OutputError, match="already exists"):
-        copy(source, target)
+    first = copy(source, target)
+    again = copy(source, target)
+    assert not first.complete and not again.complete
+    assert again.already_finished and again.faults == first.faults

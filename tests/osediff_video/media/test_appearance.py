@@ -17,10 +17,11 @@ from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import plan_video
-from osediff_video.run.video import upscale_planned, upscale_video
+from osediff_video.run.video import run_plan
 from osediff_video.stage import Stage
 from osediff_video.types import ColorTags, Planes
 from tests.support.chart import COLORS, GREYS, Kind, look, write_chart
+from tests.support.jobs import upscale_video
 from tests.support.media_files import FAST, TAGGED, copy, read, read_times, sample_image, write_video
 from tests.support.plain_resize import PlainResize
 
@@ -104,7 +105,7 @@ class AsRgb(Stage):
 
 
 def upscale_as_rgb(source, target, model):
-    return upscale_planned(plan_video(Order(source, target, model.options.scale, FAST, stages=(AsRgb(),))), model)
+    return run_plan(plan_video(Order(source, target, model.options.scale, FAST, stages=(AsRgb(),))), model)
 
 
 def test_clipped_values_are_caught(tmp_path, monkeypatch):

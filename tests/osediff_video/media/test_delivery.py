@@ -29,9 +29,9 @@ from osediff_video.media.writing.encoder_check import check_size
 from osediff_video.media.writing.hardware import native_options
 from osediff_video.media.writing.segment import SegmentWriter
 from osediff_video.options.encoding import parse_bitrate
-from osediff_video.run.video import upscale_video
 from osediff_video.sources.open import open_source
 from osediff_video.types import MILLISECOND
+from tests.support.jobs import upscale_video
 from tests.support.media_files import copy, info, read, read_times, write_video
 from tests.support.plain_resize import PlainResize
 from tests.support.woven import HEIGHT, NTSC, WIDTH, as_film, as_video, moments, write_woven

@@ -16,8 +16,9 @@ from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import plan_opened
-from osediff_video.run.video import upscale_planned, upscale_video
+from osediff_video.run.video import run_plan
 from osediff_video.sources.comparison import open_comparison
+from tests.support.jobs import upscale_video
 from tests.support.media_files import FAST, copy, packets, read, read_times, sample_image, write_video
 from tests.support.plain_resize import PlainResize
 
@@ -227,7 +228,7 @@ def test_damage_of_either_video_is_said_of_a_comparison(tmp_path):
     for number, pair in enumerate([(whole, tmp_path / "cut.mkv"), (tmp_path / "cut.mkv", whole)]):
         target = tmp_path / f"{number}.mp4"
         plan = plan_opened(open_comparison(*pair, "side"), Order(pair[1], target, 1.0, FAST), sources=pair)
-        result = upscale_planned(plan, PlainResize())
+        result = run_plan(plan, PlainResize())
         assert not result.complete and "ends early" in str(result.faults)
 
 

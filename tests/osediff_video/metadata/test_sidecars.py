@@ -7,7 +7,7 @@ import time
 import pytest
 from PIL import Image
 
-from osediff_video.workflow.restore.sidecars import copy_sidecars
+from osediff_video.workflow.batch.sidecars import copy_sidecars
 from tests.support.media_files import write_video
 from tests.support.tagged_files import XMP, make_photo
 

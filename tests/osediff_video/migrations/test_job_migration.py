@@ -8,7 +8,6 @@ import pytest
 
 from image_core.options.upscale import UpscaleOptions
 from osediff_video.job.first_pass import read_first_pass
-from osediff_video.job.identity import is_unchanged
 from osediff_video.job.manifest import UNDECISIVE, Manifest
 from osediff_video.job.order import order_from, order_values
 from osediff_video.job.record import read_record, write_record
@@ -17,6 +16,7 @@ from osediff_video.migrations.jobs import INTERNAL_AUTO, JOB_FORMAT
 from osediff_video.migrations.settings import migrate_manifest
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
+from osediff_video.sources.identity import is_unchanged
 from tests.support.released_jobs import RELEASES, read_files, read_recorded
 
 FIELDS = {field.name for kind in (UpscaleOptions, VideoOptions, EncoderPlan) for field in dataclasses.fields(kind)}

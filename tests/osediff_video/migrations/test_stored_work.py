@@ -17,9 +17,9 @@ from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video import upscale
 from osediff_video.chain import build_pipeline
 from osediff_video.job import manifest
-from osediff_video.job.finished import UNKNOWN_SETTINGS, record_file
 from osediff_video.job.order import order_from, order_values
 from osediff_video.job.record import read_record
+from osediff_video.job.result_record import UNKNOWN_SETTINGS
 from osediff_video.job.resume import resumed_backend
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.migrations.settings import BEFORE_IT_EXISTED
@@ -27,11 +27,11 @@ from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
 from osediff_video.run import segments as missing_segments
-from osediff_video.run.video import upscale_video
 from osediff_video.workflow.cluster.planning import plan_job
+from tests.support.jobs import upscale_video
 from tests.support.media_files import read, write_video
 from tests.support.plain_resize import PlainResize
-from tests.support.released_jobs import read_files, read_recorded, rewrite_job
+from tests.support.released_jobs import read_files, read_recorded, record_as_released, rewrite_job
 from tests.support.woven import as_video, moments, write_woven
 
 pytestmark = pytest.mark.integration
@@ -185,10 +185,7 @@ def test_a_finished_result_of_0_2_0_counts_with_a_note_while_its_source_is_uncha
     folder = work("0.2.0")
     go_on(folder)
     assert go_on(folder).notes == ()
-    path = record_file(folder / "out.mkv")
-    values = read_sealed(path)
-    del values["manifest"], values["signature"]
-    write_sealed(path, values | {"settings": "0" * 64})  # a hash was all that it recorded
+    record_as_released(folder / "out.mkv")
     result = go_on(folder, temporal="off")
     assert result.already_finished and result.notes == (UNKNOWN_SETTINGS,)
     write_video(folder / "in.mkv", [0, 512])

@@ -23,12 +23,12 @@ from osediff_video.chain import build_pipeline
 from osediff_video.options.parsing import parse_segments
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import plan_video
-from osediff_video.run.video import upscale_video
 from osediff_video.sources.bookmarks import Bookmarks
 from osediff_video.workflow.cluster.assemble import assemble_job
 from osediff_video.workflow.cluster.planning import plan_job
 from osediff_video.workflow.cluster.segment_range import make_range
 from tests.cli.test_cli import run
+from tests.support.jobs import upscale_video
 from tests.support.media_files import packets
 from tests.support.tiny_compact import pan, write_clip, write_model, write_restoration_model
 from tests.support.tiny_lite import write_plain

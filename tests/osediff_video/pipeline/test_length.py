@@ -13,7 +13,7 @@ import resource, sys
 from pathlib import Path
 from osediff_video.options.encoding import Encoding
 from tests.support.plain_resize import PlainResize
-from osediff_video.run.video import upscale_video
+from tests.support.jobs import upscale_video
 
 result = upscale_video(*map(Path, sys.argv[1:]), PlainResize(2), Encoding(preset="ultrafast"))
 assert result.verification.ok

@@ -15,9 +15,9 @@ from image_core.errors import NotFiniteError
 from osediff_video import VideoOptions, load_upscaler, upscale_frames
 from osediff_video.job.folder import job_folder
 from osediff_video.options.encoding import Encoding
-from osediff_video.run.video import upscale_video
 from tests.image_core.upscalers.test_upscale import Greedy
 from tests.osediff_video.job.test_job_folder import LONG, LOSSLESS, RATE
+from tests.support.jobs import upscale_video
 from tests.support.media_files import copy, packets, read, write_video
 from tests.support.tiny_lite import random_generator, sample_images, upscaler
 

@@ -12,10 +12,10 @@ from PIL import Image
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video import Encoding, VideoOptions, output_name, preview, read_preset, still, summarize, upscale_frames
 from osediff_video import probe as plan_of
-from osediff_video.job.finished import record_file
+from osediff_video.job.result_store import find_record
 from osediff_video.media.probe import QUARTER_TURNS, probe
-from osediff_video.run.video import upscale_video
 from tests.cli.test_cli import run
+from tests.support.jobs import upscale_video
 from tests.support.plain_resize import PlainResize
 
 
@@ -167,7 +167,7 @@ def test_jobs_of_earlier_releases_keep_their_size(tmp_path, monkeypatch):
     as_of_0_5_0(tmp_path / "out.mkv.osediff" / "manifest.json")
     result = upscale_video(source, target, PlainResize(), Encoding("ffv1"), video)
     assert result.resumed == 24 and result.verification.ok and probe(target).display_aspect == Fraction(3, 2)
-    assert read_sealed(record_file(target))["manifest"]["settings"]["aspect"] is None
+    assert find_record(target).settings["settings"]["aspect"] is None
     assert upscale_video(source, target, PlainResize(), Encoding("ffv1"), video).already_finished
     upscale_video(source, target, PlainResize(), Encoding("ffv1"), video, overwrite=True)
     assert probe(target).display_aspect == Fraction(4, 3)

@@ -13,9 +13,9 @@ from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.metadata.exif import ORIENTATION
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
-from osediff_video.run.video import upscale_video
 from osediff_video.sources.folder import FolderSource
 from tests.osediff_video.images.test_image_kinds import ADOBE, simple_profile
+from tests.support.jobs import upscale_video
 from tests.support.media_files import sample_image
 from tests.support.plain_resize import PlainResize
 

@@ -12,8 +12,8 @@ from osediff_video.files.suffixes import frame_name, is_pattern, matcher, split_
 from osediff_video.images.image_file import ImageFile, read_image, write_image
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
-from osediff_video.run.video import upscale_video
 from tests.cli.test_cli import run
+from tests.support.jobs import upscale_video
 from tests.support.media_files import sample_image, write_video
 from tests.support.plain_resize import PlainResize
 

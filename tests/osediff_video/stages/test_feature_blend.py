@@ -10,9 +10,9 @@ from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.load import load_bundle
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
-from osediff_video.run.video import upscale_video
 from tests.image_core.models.test_tiny_decoder import write_tiny
 from tests.osediff_video.job.test_job import StopAt
+from tests.support.jobs import upscale_video
 from tests.support.media_files import read
 from tests.support.pans import lossless_video, pan
 from train.losses.warp import warp_tensor

@@ -13,9 +13,9 @@ from image_core.upscalers.load import load_bundle
 from osediff_video import upscale_frames
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
-from osediff_video.run.video import upscale_video
 from osediff_video.stages.upscale.color_stats import STATS_FRAMES, STATS_SPAN
 from osediff_video.types import Frame
+from tests.support.jobs import upscale_video
 from tests.support.media_files import read
 from tests.support.pans import lossless_video, pan, spread
 from tests.support.stages import smooth_stats

@@ -24,7 +24,7 @@ from osediff_video import (
 from osediff_video.images.image_file import ImageFile, read_image, write_image
 from osediff_video.job.folder import job_folder
 from osediff_video.media.probe import probe as probe_video
-from osediff_video.run.video import upscale_planned
+from osediff_video.run.video import run_plan
 from tests.support.media_files import FAST, read, read_times, sample_image, write_video
 from tests.support.plain_resize import PlainResize
 
@@ -74,9 +74,9 @@ def test_a_preview_counts_the_start_once_up_to_a_quarter_of_its_time(video, tmp_
         def report(state):
             progress(replace(state, startup_s=first_s))
 
-        return replace(upscale_planned(plan, upscaler, progress=report, planned=planned), elapsed_s=first_s + 9)
+        return replace(run_plan(plan, upscaler, progress=report, planned=planned), elapsed_s=first_s + 9)
 
-    monkeypatch.setattr("osediff_video.workflow.preview.sample.upscale_planned", upscale_timed)
+    monkeypatch.setattr("osediff_video.workflow.preview.sample.run_plan", upscale_timed)
     shown = preview(video, tmp_path, model=PlainResize(), at_s=1, seconds=0.4, encoding=FAST)
     assert shown.whole_s == pytest.approx(whole_s)
 

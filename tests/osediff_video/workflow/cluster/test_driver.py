@@ -14,7 +14,6 @@ from osediff_video import Listener, Runner, Task
 from osediff_video.files.suffixes import PIPE
 from osediff_video.job.folder import job_folder
 from osediff_video.options.video import VideoOptions
-from osediff_video.run.video import upscale_video
 from osediff_video.workflow.cluster import worker
 from osediff_video.workflow.cluster.batch import open_pool, upscale_batch
 from osediff_video.workflow.cluster.board import BAD_NODE, MOST_LOSSES, MOST_ON_A_NODE, Board, Piece
@@ -22,6 +21,7 @@ from osediff_video.workflow.cluster.machines import COMPUTES, Machines
 from osediff_video.workflow.cluster.options import FarmOptions, check_address
 from osediff_video.workflow.cluster.worker import ModelChoice, Worker, remove_abandoned
 from tests.osediff_video.workflow.cluster.test_stretches import EXACT, FRAMES, SEGMENT, everything, images, video  # noqa: F401
+from tests.support.jobs import upscale_video
 from tests.support.plain_resize import PlainResize
 
 pytestmark = pytest.mark.integration

@@ -5,10 +5,10 @@ import random
 import pytest
 
 from osediff_video.options.video import VideoOptions
-from osediff_video.run.video import upscale_video
 from osediff_video.workflow.cluster.board import MOST_RUN_FRAMES, Board, Piece, choose_run_length
 from tests.osediff_video.workflow.cluster.test_driver import run  # noqa: F401
 from tests.osediff_video.workflow.cluster.test_stretches import EXACT, everything, images, video  # noqa: F401
+from tests.support.jobs import upscale_video
 from tests.support.media_files import write_video
 from tests.support.toned_clips import HashedClips, TonedClips
 

@@ -1,4 +1,4 @@
-"""Copy the files that describe a photograph or a video to its result: XMP, Google Takeout's JSON and cameras' own."""
+"""Copy the files that describe a photograph or a video to its result: subtitles, XMP, Takeout's JSON, cameras' own."""
 
 import os
 import re
@@ -29,6 +29,7 @@ EDITED = re.compile(r"-(edited|bearbeitet|modifié|editado|ha editado|modificato
 OF_CAMERAS = ".thm", "m01.xml"
 """Endings of the files in which cameras keep a video's date."""
 
+SUBTITLES = (".srt", ".ass", ".ssa", ".vtt", ".sub", ".idx", ".sup", ".smi")
 APPLE_EDITS = ".aae"
 FAT_TICK_S = 2
 
@@ -54,6 +55,20 @@ def copy_sidecars(source: Path, target: Path, is_video: bool, overwrite: bool = 
         if sidecar.suffix.lower() == ".xmp":
             data = adapt_xmp(data, measure_change(source, target, is_video))
         write_copy(copy, data, sidecar)
+
+
+def copy_subtitles(source: Path, target: Path) -> None:
+    """Copy the subtitles beside a video to the name of its result; what is there already stays. Raises OSError."""
+    for path in list_subtitles(source.parent, source.parent.stat().st_mtime_ns):
+        if path.name.startswith(f"{source.stem}."):
+            copy = target.with_name(target.stem + path.name.removeprefix(source.stem))
+            if not copy.exists():
+                write_copy(copy, path.read_bytes(), path)
+
+
+@lru_cache(8)
+def list_subtitles(folder: Path, modified_ns: int) -> list[Path]:  # noqa: ARG001 - part of the key
+    return [path for path in sorted(folder.iterdir()) if path.suffix.lower() in SUBTITLES and path.is_file()]
 
 
 def is_newer(copy: Path, original: Path) -> bool:

@@ -11,6 +11,7 @@ from functools import partial
 from pathlib import Path
 
 from image_core.errors import MediaError
+from image_core.reporting.activity import doing
 from image_core.storage.files import sha256
 from image_core.storage.reading import open_input, retry_read
 from osediff_video.files.suffixes import PIPE
@@ -68,14 +69,18 @@ def identify_beside(sources: Sequence[Path]) -> "Future[Identity]":
 
 def is_unchanged(sources: Sequence[Path], before: Identity) -> bool:
     """Return whether the sources are unchanged; they are read only if their stamp differs. Raises MediaError."""
-    stamp = stamp_of(sources)
     if os.name == "nt":
         return identify(sources).sha256 == before.sha256
-    if stamp == before.stamp:
-        return True
-    if stamp not in _HASHES:  # a process that makes many segments reads a copy once
-        _HASHES[stamp] = identify(sources).sha256
-    return _HASHES[stamp] == before.sha256
+    return stamp_of(sources) == before.stamp or hash_files(sources) == before.sha256
+
+
+def hash_files(sources: Sequence[Path]) -> str:
+    """Return the hash that `identify` does. A process reads unchanged files once. Raises MediaError."""
+    stamp = stamp_of(sources)
+    if stamp not in _HASHES:
+        with doing("hashing the file"):
+            _HASHES[stamp] = identify(sources).sha256
+    return _HASHES[stamp]
 
 
 def compute_signature(sources: Sequence[Path]) -> str:

@@ -1,0 +1,128 @@
+"""Give a verified result its name, and decide what becomes of a file that has this name."""
+
+from collections.abc import Callable, Collection, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Literal
+
+from image_core.errors import MediaError, OseDiffError, OutputError
+from osediff_video.files.placing import put_in_place, remove_leftovers
+from osediff_video.files.suffixes import is_photo, job_folder
+from osediff_video.files.target import check_replaceable, list_content, name_edited
+from osediff_video.job.content import describe_result
+from osediff_video.job.folder import discard_unfinished
+from osediff_video.job.record import MANIFEST, read_record
+from osediff_video.job.result_record import ResultRecord
+from osediff_video.job.result_store import find_record, list_records, locate_name_mark, store_for_user, store_in_output
+from osediff_video.media.file_tags import find_made
+from osediff_video.sources.frame_headers import read_header
+from osediff_video.sources.identity import stamp_of
+
+Origin = Literal["empty", "result", "edited", "foreign"]
+
+CompleteRecord = Callable[[ResultRecord, Path, Sequence[str]], ResultRecord]
+"""Add to a record before it is stored. It also gets the result, under its temporary name, and the notes on it."""
+
+
+def recognise(target: Path, exact: bool = True) -> Origin:
+    """Return what stands at a target. exact: as in `Content.matches`. Raises MediaError or OSError."""
+    if not (list_content(target) if target.is_dir() else target.stat().st_size):
+        return "empty"
+    if find_record(target, exact=exact):
+        return "result"
+    with suppress(MediaError):  # a folder without frames
+        if any(list_records(target)):
+            return "edited"
+    if not has_provenance_tag(target):
+        return "foreign"
+    # editors keep the tag, and a result that was made here would have been found by its content
+    return "edited" if locate_name_mark(target).exists() else "result"
+
+
+def has_provenance_tag(path: Path) -> bool:
+    """Return whether a file says that this program made it."""
+    if is_photo(path) and read_header(path).is_result:
+        return True
+    with suppress(MediaError):
+        return path.is_file() and find_made(path) is not None
+    return False
+
+
+def place_result(
+    part: Path,
+    target: Path,
+    record: ResultRecord,
+    *,
+    overwrite: bool,
+    notes: Sequence[str] = (),
+    complete: CompleteRecord | None = None,
+    names: str | None = None,
+    kept_names: Collection[str] = (),
+) -> list[str]:
+    """Record a result and rename it to `target`. Return a note on a file that was moved aside.
+
+    The record comes first, so that no kill leaves a result without one. names, kept_names: as in `check_target`.
+    Raises OSError, MediaError or OutputError; `part` then stays.
+    """
+    record = replace(record, result=describe_result(part))
+    moved = make_way(target, record) if overwrite and target.exists() and not target.is_symlink() else []
+    check_replaceable(target, overwrite, names, kept_names)
+    if complete:
+        record = complete(record, part, [*notes, *moved])
+    if record.restored:
+        store_in_output(record, target)
+    store_for_user(record, target, part)
+    put_in_place(part, target, overwrite, names, kept_names)
+    remove_leftovers(target)
+    return moved
+
+
+def make_way(target: Path, new: ResultRecord) -> list[str]:
+    """Move a file aside unless a new result may replace it. Raises OSError, MediaError or OutputError."""
+    origin = recognise(target)
+    if origin == "result" and new.faults.is_serious and is_whole_result(target, new):
+        raise OutputError(
+            f"{target}: is a whole result, and is not replaced by that of a damaged source ({new.faults}); repair the "
+            "source, or move that file away"
+        )
+    if origin in ("empty", "result"):
+        return []
+    try:
+        kept = target.rename(name_edited(target))
+    except OSError as error:
+        raise OutputError(f"{target}: may hold edits, and cannot be moved aside ({error.strerror})") from error
+    what = "the edited result" if origin == "edited" else "the earlier file, which is no known result,"
+    return [f"{what} is kept as {kept.name}"]
+
+
+def is_whole_result(target: Path, new: ResultRecord) -> bool:
+    """Return whether a result may hold video that a new one of a damaged source lacks."""
+    old = find_record(target)
+    return old is None or not (old.faults.is_serious or old.source.sha256 == new.source.sha256)
+
+
+def confirm_result(record: ResultRecord, sources: Sequence[Path], target: Path) -> None:
+    """Store the new dates of a finished result and its source, and remove what a kill has left of its job."""
+    with suppress(OSError, OseDiffError):  # the result counts without, as on a read-only disk
+        confirmed = record
+        if (stamp := stamp_of(sources)) != record.source.stamp:
+            confirmed = replace(confirmed, source=replace(record.source.with_date_of(sources), stamp=stamp))
+        if record.result.sha256 and record.result.modified_ns != target.stat().st_mtime_ns:
+            confirmed = replace(confirmed, result=record.result.with_date_of([target]))
+        if confirmed != record and record.restored:
+            store_in_output(confirmed, target)
+        elif confirmed != record:
+            store_for_user(confirmed, target, target)
+        remove_leftovers(target)
+        if isinstance(record.settings, dict) and holds_job_of(job_folder(target), record):
+            discard_unfinished(target)
+
+
+def holds_job_of(folder: Path, record: ResultRecord) -> bool:
+    """Return whether a job's folder is left over from a result, and not the start of one that will replace it."""
+    if not (folder / MANIFEST).exists():
+        return folder.is_dir()
+    job = read_record(folder)
+    has_source = job is not None and job.source.sha256 == record.source.sha256
+    return job is not None and has_source and job.manifest.stored_values() == record.settings
