@@ -49,7 +49,7 @@ def plan(
     from osediff_video.workflow.batch.runner import try_each
     from osediff_video.workflow.batch.verdicts import Verdicts
     from osediff_video.workflow.batch.videos import announce_split_job, load_job_model
-    from osediff_video.workflow.cluster.planning import plan_job
+    from osediff_video.workflow.cluster.split import plan_job
 
     report = create_reporter()
     verdicts = Verdicts(models, report)

@@ -24,8 +24,7 @@ if TYPE_CHECKING:
     from osediff_video.planning.plan import VideoPlan
     from osediff_video.run.video import Result
     from osediff_video.types.progress import Progress
-    from osediff_video.workflow.cluster.planning import Planned
-    from osediff_video.workflow.cluster.segment_range import SegmentRange
+    from osediff_video.workflow.cluster.split import Planned, SegmentRange
     from osediff_video.workflow.inspect.summary import Summary
 
 

@@ -59,7 +59,7 @@ def by_workers(runner: "Runner", tasks: list[Task], farm: FarmOptions) -> None:
 def by_segments(task: Task, models: "ModelCache", segments: range, mixed: bool, as_json: bool) -> None:
     """Make some segments of a job that `plan` has split. Raises OseDiffError."""
     from osediff_video.workflow.batch.videos import describe_plan, load_job_model
-    from osediff_video.workflow.cluster.segment_range import make_range
+    from osediff_video.workflow.cluster.split import make_range
 
     printer = create_video_printer(task.source, as_json)
     model = load_job_model(task, models, create_reporter())

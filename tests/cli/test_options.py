@@ -140,7 +140,7 @@ def record(monkeypatch, *words):
     load = recorder(calls, "load", ("model", "options"), result="the upscaler")
     monkeypatch.setattr("osediff_video.api.loading.load_upscaler", load)
     record_jobs(monkeypatch, calls)
-    for farm in ("planning.plan_job", "segment_range.make_range"):
+    for farm in ("split.plan_job", "split.make_range"):
         of_farm = recorder(calls, "run", ("order", "upscaler", "segments"), ends=True)
         monkeypatch.setattr(f"osediff_video.workflow.cluster.{farm}", of_farm)
     sample = ("source", "file", "upscaler", "encoding", "options", "at_s", "seconds", "progress")

@@ -8,7 +8,7 @@ from cli.main import cli
 from osediff_video import read_preset
 from osediff_video.job.begin import plan_run
 from osediff_video.planning.order import Order
-from osediff_video.workflow.cluster.planning import plan_job
+from osediff_video.workflow.cluster.split import plan_job
 from tests.support.plain_resize import PlainResize
 from tests.support.released_jobs import rewrite_job
 

@@ -6,18 +6,18 @@ import queue
 import subprocess
 import sys
 import threading
-from collections import deque
 from collections.abc import Callable, Generator
 from contextlib import ExitStack, closing, suppress
+from itertools import islice
 
 from image_core.device.processor import default_threads
 from image_core.reporting.remarks import Remark
 from image_core.upscalers.interface import Upscaler
 from osediff_video.job.folder import Job
 from osediff_video.media.writing.segment import Segment
-from osediff_video.pipeline.analysis import Marks
 from osediff_video.pipeline.pipeline import Pipeline
 from osediff_video.prefetch import prefetch
+from osediff_video.run.look_ahead import survey_segments
 from osediff_video.run.processes.layout import (
     can_share,
     choose_task_size,
@@ -25,8 +25,8 @@ from osediff_video.run.processes.layout import (
     divide_memory,
     estimate_segments,
 )
-from osediff_video.run.processes.worker import Note, SegmentRun, Setup, send_message
-from osediff_video.sources.bookmarks import Bookmarks
+from osediff_video.run.processes.worker import Note, Setup, send_message
+from osediff_video.run.segment_loop import SegmentRun, find_bookmark
 
 Event = tuple[int, int | Segment | Note | str]
 """A worker's number with its frames, its segment, a note, or why it has ended: "" if all is done."""
@@ -83,7 +83,7 @@ class Pool:
         self.pipeline, self.job, self.workers = pipeline, job, workers
         self.events = queue.Queue[Event](1)
         self.is_over, self.reading = False, threading.Lock()
-        self.tasks = prefetch(self.list_tasks({one.index: one for one in job.segments}, job.gaps()[0][0]), len(workers))
+        self.tasks = prefetch(self.list_tasks(), len(workers))
 
     def run(self, setup: bytes, report: Callable[[int], None]) -> str:
         """Return the first failure, if any."""
@@ -136,27 +136,20 @@ class Pool:
                 send_message(answers, task)
         self.events.put((number, "" if has_ended else "it was killed, or the source cannot be read"))
 
-    def list_tasks(self, finished: dict[int, Segment], first: int) -> Generator[SegmentRun, None, None]:
-        """Read the video from a segment to its end, and yield each task once all that it needs is marked."""
-        pipeline, length, count = self.pipeline, self.pipeline.plan.segment_frames, len(self.workers)
-        known = finished[first - 1].bookmark if first else None
-        bookmarks, after = Bookmarks(length, pipeline.lead_frames, known), first
-        context, total, tasks = pipeline.context_frames, estimate_segments(pipeline.plan), deque[SegmentRun]()
-        recent = deque[tuple[int, Marks]](maxlen=context)
-        with closing(pipeline.analysis.frames(max(0, first * length - context), first * length, bookmarks)) as frames:
-            for frame in frames:
-                if self.is_over:
-                    return
-                index, marks = frame.index // length, Marks.from_frame(frame)
-                if index >= after and index not in finished:
-                    bookmark, size = bookmarks.take(frame.index), choose_task_size(index - first, total - index, count)
-                    if bookmark is None and pipeline.plan.source.faults:  # each task decodes all that comes before
-                        size = max(size, (total - first) // (2 * count))
-                    after = min([index + size, *(one for one in finished if one > index)])
-                    tasks.append(SegmentRun(range(index, after), bookmark or known, dict(recent)))
-                recent.append((frame.index, marks))
-                for task in tasks:
-                    task.marks[frame.index] = marks
-                if tasks and frame.index >= tasks[0].segments.stop * length + pipeline.lookahead_frames:
-                    yield tasks.popleft()
-        yield from tasks
+    def list_tasks(self) -> Generator[SegmentRun, None, None]:
+        """Join the missing segments into tasks, while the video is being read."""
+        finished = {segment.index for segment in self.job.segments}
+        first = self.job.gaps()[0][0]
+        known = find_bookmark(self.job, first)
+        total = estimate_segments(self.pipeline.plan)
+        with closing(survey_segments(self.pipeline, first, known, is_stopped=lambda: self.is_over)) as runs:
+            for run in runs:
+                if run.first in finished:
+                    continue
+                size = choose_task_size(run.first - first, total - run.first, len(self.workers))
+                if run.bookmark is None and self.pipeline.plan.source.faults:  # each task decodes all before it
+                    size = max(size, (total - first) // (2 * len(self.workers)))
+                after = min([run.first + size, *(index for index in finished if index > run.first)])
+                for later in islice(runs, after - run.first - 1):
+                    run.marks.update(later.marks)
+                yield SegmentRun(run.first, after, run.bookmark or known, run.marks)

@@ -7,8 +7,6 @@ import queue
 import signal
 import threading
 from collections.abc import Callable
-from contextlib import closing
-from dataclasses import replace
 from pathlib import Path
 from typing import IO, Any, NamedTuple
 
@@ -22,12 +20,8 @@ from image_core.options.upscale import UpscaleOptions
 from image_core.reporting.remarks import Remark
 from image_core.upscalers.by_name import load_upscaler
 from osediff_video.chain import build_pipeline
-from osediff_video.job.encoder_pace import could_use_hardware, with_encoder_hint
-from osediff_video.pipeline.analysis import Marks
 from osediff_video.planning.plan import VideoPlan
-from osediff_video.run.encode import write_segments
-from osediff_video.sources.bookmarks import Bookmarks
-from osediff_video.types import Bookmark
+from osediff_video.run.segment_loop import write_segments
 
 
 class Setup(NamedTuple):
@@ -40,14 +34,6 @@ class Setup(NamedTuple):
     identity: tuple[str, str]
     workload: Workload
     most_bytes: int
-
-
-class SegmentRun(NamedTuple):
-    """Hold consecutive segments, and the marks of all frames that they need."""
-
-    segments: range
-    bookmark: Bookmark | None
-    marks: dict[int, Marks]
 
 
 class Note(NamedTuple):
@@ -101,8 +87,9 @@ def run_tasks(setup: Setup, ask: Callable[[object], Any]) -> None:
     model = load_upscaler(**setup.loaded_as, report=notes.append).for_factor(math.inf)
     if (model.identity, model.kernel) != setup.identity:
         raise CheckpointError("it loaded another model")
-    model.planner.most_bytes, model = setup.most_bytes, model.with_options(setup.options)
-    plan, length = setup.plan, setup.plan.segment_frames
+    model.planner.most_bytes = setup.most_bytes
+    model = model.with_options(setup.options)
+    plan = setup.plan
 
     def report(frames: int) -> None:
         while notes:
@@ -119,12 +106,5 @@ def run_tasks(setup: Setup, ask: Callable[[object], Any]) -> None:
         pipeline = build_pipeline(plan, model)
         notes.clear()  # the parent has said these
         while task := ask(None):
-            pipeline = replace(pipeline, analysis=replace(pipeline.analysis, known=task.marks))
-            bookmarks = Bookmarks(length, pipeline.lead_frames, task.bookmark)
-            span = task.segments.start * length, task.segments.stop * length
-            with closing(pipeline.frames(*span, bookmarks, for_encoder=True)) as results:
-                frames = (
-                    with_encoder_hint(results, notes.append) if could_use_hardware(plan, model.is_on_gpu) else results
-                )
-                write_segments(frames, setup.folder, plan, bookmarks, report, ask, check_source)
+            write_segments(pipeline, task, setup.folder, report, ask, check_source)
             check_source()

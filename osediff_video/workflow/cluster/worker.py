@@ -28,6 +28,7 @@ from image_core.storage.reading import read_input
 from image_core.storage.sealed import read_sealed
 from image_core.upscalers.clips import ClipUpscaler
 from osediff_video.api import load_upscaler
+from osediff_video.job.finalize import count as count_frames
 from osediff_video.job.folder import job_folder
 from osediff_video.job.manifest import Manifest, build_manifest, describe_computation
 from osediff_video.job.ownership import OUR_NAME
@@ -35,9 +36,9 @@ from osediff_video.job.resume import backend_changes, choose_job_model
 from osediff_video.media.writing.segment import load_segment, segment_file
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import VideoPlan, plan_video
-from osediff_video.workflow.cluster.planning import plan_job
-from osediff_video.workflow.cluster.segment_range import make_planned
+from osediff_video.run.segments import make_segments
 from osediff_video.workflow.cluster.shipping import Shelf
+from osediff_video.workflow.cluster.split import open_job, plan_job
 
 CHUNK_BYTES = 8 << 20
 """Of a file on its way: with a few of them for each worker, memory does not depend on the size of segments."""
@@ -192,13 +193,8 @@ class Worker:
                 (folder / file).write_bytes(content)
 
             def work(tell: Callable[[int], None]) -> None:
-                make_planned(
-                    plan,
-                    self.upscaler_for(video),
-                    segments,
-                    mixed=video.mixed,
-                    progress=lambda progress: tell(progress.frames),
-                )
+                with open_job(plan, self.upscaler_for(video), segments, video.mixed) as (job_plan, model, job):
+                    make_segments(job_plan, model, job, lambda frames: tell(count_frames(job.segments) + frames))
 
             unsent = deque(segments)
             sent_frames = 0

@@ -21,8 +21,7 @@ from osediff_video.planning.plan import plan_video
 from osediff_video.sources.folder import FolderSource
 from osediff_video.sources.kinds import kind_of
 from osediff_video.workflow.cluster.assemble import assemble_job
-from osediff_video.workflow.cluster.planning import plan_job
-from osediff_video.workflow.cluster.segment_range import make_range
+from osediff_video.workflow.cluster.split import make_range, plan_job
 from tests.osediff_video.job.test_job import content, stopped_copy
 from tests.support import odd_clocks, woven
 from tests.support.jobs import upscale_video

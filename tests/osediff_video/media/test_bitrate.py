@@ -17,7 +17,7 @@ from osediff_video.media.writing.room import check_room
 from osediff_video.media.writing.segment import Segment
 from osediff_video.planning.order import Order
 from osediff_video.workflow.cluster.assemble import assemble_job
-from osediff_video.workflow.cluster.planning import plan_job
+from osediff_video.workflow.cluster.split import plan_job
 from tests.osediff_video.media.test_delivery import still_scene
 from tests.support.jobs import upscale_video
 from tests.support.media_files import copy, info

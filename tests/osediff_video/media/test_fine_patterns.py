@@ -14,8 +14,7 @@ from osediff_video.planning.order import Order
 from osediff_video.sources.detected import Detected
 from osediff_video.sources.open import open_source
 from osediff_video.workflow.cluster.assemble import assemble_job
-from osediff_video.workflow.cluster.planning import plan_job
-from osediff_video.workflow.cluster.segment_range import make_range
+from osediff_video.workflow.cluster.split import make_range, plan_job
 from tests.osediff_video.media.test_fields import images_of
 from tests.support.media_files import copy, write_video
 from tests.support.plain_resize import PlainResize

@@ -27,7 +27,7 @@ from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
 from osediff_video.run import segments as missing_segments
-from osediff_video.workflow.cluster.planning import plan_job
+from osediff_video.workflow.cluster.split import plan_job
 from tests.support.jobs import upscale_video
 from tests.support.media_files import read, write_video
 from tests.support.plain_resize import PlainResize

@@ -25,8 +25,7 @@ from osediff_video.planning.order import Order
 from osediff_video.planning.plan import plan_video
 from osediff_video.sources.bookmarks import Bookmarks
 from osediff_video.workflow.cluster.assemble import assemble_job
-from osediff_video.workflow.cluster.planning import plan_job
-from osediff_video.workflow.cluster.segment_range import make_range
+from osediff_video.workflow.cluster.split import make_range, plan_job
 from tests.cli.test_cli import run
 from tests.support.jobs import upscale_video
 from tests.support.media_files import packets

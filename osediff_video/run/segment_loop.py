@@ -1,0 +1,77 @@
+"""Upscale and encode consecutive segments. Every kind of job does so here, in whichever process."""
+
+from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
+from typing import NamedTuple
+
+from image_core.device.memory import trim_heap
+from image_core.reporting.activity import announce, doing
+from osediff_video.job.encoder_pace import could_use_hardware, with_encoder_hint
+from osediff_video.job.folder import Job
+from osediff_video.media.writing.segment import Segment, SegmentWriter
+from osediff_video.pipeline.analysis import Marks
+from osediff_video.pipeline.pipeline import Pipeline
+from osediff_video.sources.bookmarks import Bookmarks
+from osediff_video.types import Bookmark
+
+
+class SegmentRun(NamedTuple):
+    """Describe consecutive segments, and how to read their frames."""
+
+    first: int
+    after: int | None  # None is the end of the video
+    bookmark: Bookmark | None
+    marks: dict[int, Marks]  # by frame; if empty, the frames are analysed again
+
+
+def find_bookmark(job: Job, index: int) -> Bookmark | None:
+    """Return where to read the source from for a segment; None is its beginning."""
+    if job.first_pass is not None:
+        return job.first_pass.bookmarks[index]
+    return next((segment.bookmark for segment in job.segments if segment.index == index - 1), None)
+
+
+def write_segments(
+    pipeline: Pipeline,
+    run: SegmentRun,
+    folder: Path,
+    report: Callable[[int], None],
+    add: Callable[[Segment], None],
+    begin: Callable[[], None],
+) -> None:
+    """Encode the segments of a run, each of which is passed to `add` when it is safely on the disk.
+
+    report: called with the number of frames encoded after those of finished segments. begin: before one is recorded.
+    """
+    plan = pipeline.plan
+    pipeline = replace(pipeline, analysis=replace(pipeline.analysis, known=run.marks or None))
+    bookmarks = Bookmarks(plan.segment_frames, pipeline.lead_frames, run.bookmark)
+    end = None if run.after is None else run.after * plan.segment_frames
+    results = pipeline.frames(run.first * plan.segment_frames, end, bookmarks, for_encoder=True)
+    wants_hint = could_use_hardware(plan, pipeline.upscaler.is_on_gpu)
+    frames = with_encoder_hint(results, pipeline.upscaler.report) if wants_hint else results
+    writer: SegmentWriter | None = None
+
+    def finish(writer: SegmentWriter) -> None:
+        begin()
+        add(writer.finish(bookmarks.take((writer.index + 1) * plan.segment_frames)))
+
+    try:
+        for index, frame in frames:
+            if writer is not None and writer.index != index:
+                finish(writer)
+                writer = None
+                trim_heap()  # or the holes that the encoder leaves add 100 MB at 1080p
+            writer = writer or SegmentWriter(folder, index, plan.encoder)
+            writer.write(frame)
+            report(writer.count)
+        if writer is not None:
+            announce("")  # the last clip is done
+            with doing("encoding the last frames"):
+                finish(writer)
+            writer = None
+    finally:
+        if writer is not None:
+            writer.discard()
+        results.close()
