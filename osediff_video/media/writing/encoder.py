@@ -2,6 +2,8 @@
 
 import os
 import re
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
@@ -13,14 +15,16 @@ from av.container import OutputContainer
 from av.packet import Packet
 from av.video.stream import VideoStream
 
+from image_core.device.free_memory import free_ram
 from image_core.device.processor import default_threads, processor_features
-from image_core.errors import OutputError
+from image_core.errors import OutOfMemoryError, OutputError
 from osediff_video.files.suffixes import FRAME_NAMES
 from osediff_video.images.conversion import Background, convert_picture, describe_colors
 from osediff_video.media.color import ColorConverter
 from osediff_video.media.writing.captions import caption_codec, with_captions
+from osediff_video.media.writing.encoder_log import words_of
 from osediff_video.media.writing.encoder_priority import keeping_priority
-from osediff_video.media.writing.encoder_threads import limit_threads, prepend_parameter
+from osediff_video.media.writing.encoder_threads import estimate_encoder_bytes, limit_threads, prepend_parameter
 from osediff_video.media.writing.hardware import native_options
 from osediff_video.media.writing.losses import extras_losses, frames_losses, unused_settings
 from osediff_video.media.writing.pixel_formats import check_pix_fmt, choose_pix_fmt, format_losses
@@ -36,7 +40,7 @@ from osediff_video.media.writing.tags import (
 )
 from osediff_video.media.writing.tv_limits import plan_tv_limits
 from osediff_video.media.yuv import Repacker, depth_of, has_alpha, on_grid, planar_format, sampling_of
-from osediff_video.options.encoding import Encoding
+from osediff_video.options.encoding import HARDWARE_CRF, Encoding
 from osediff_video.types import ColorTags, Frame, Light, Remark, VideoInfo
 from osediff_video.types.color import BT709, PQ, RGB
 from osediff_video.types.planes import LEFT, TOP_LEFT
@@ -225,6 +229,24 @@ def check_codec(codec: str) -> None:
         )
 
 
+@contextmanager
+def naming_memory(plan: EncoderPlan) -> Iterator[None]:
+    """Raise OutOfMemoryError for the failure of a software encoder that ran out of memory."""
+    try:
+        yield
+    except av.FFmpegError as error:
+        is_short = isinstance(error, MemoryError) or "alloc" in words_of(error).lower()
+        if isinstance(error, av.ExternalError | av.InvalidDataError):  # x264 and x265 give no reason
+            pixel_bytes = estimate_encoder_bytes(plan.codec, dict(plan.options), default_threads())
+            is_short |= pixel_bytes * plan.width * plan.height > free_ram()
+        if not is_short or plan.codec in HARDWARE_CRF:
+            raise
+        raise OutOfMemoryError(
+            f"not enough memory for {plan.codec} at {plan.width} x {plan.height}; close other programs, raise the "
+            "memory limit, or choose a smaller --size"
+        ) from error
+
+
 def add_video(container: OutputContainer, plan: EncoderPlan) -> VideoStream:
     """Add the planned video stream and open its encoder. Raises FFmpegError, ValueError or OverflowError."""
     # rate is a hint for rate control only; the frames' own times go into the file
@@ -244,7 +266,7 @@ def add_video(container: OutputContainer, plan: EncoderPlan) -> VideoStream:
     context.colorspace, context.color_range = plan.color.matrix, 2 if plan.color.full_range else 1
     context.color_primaries, context.color_trc = plan.color.primaries, plan.color.transfer
     os.environ.setdefault("SVT_LOG", "1")  # SVT-AV1 greets on standard error otherwise
-    with keeping_priority():
+    with keeping_priority(), naming_memory(plan):
         context.open()
     return stream
 
@@ -287,10 +309,12 @@ class Encoder:
         image.color_primaries, image.color_trc = self.plan.color.primaries, self.plan.color.transfer
         if frame.captions and self.caption_codec:
             self.captions[frame.pts] = frame.captions
-        return self.captioned(self.stream.encode(image))
+        with naming_memory(self.plan):
+            return self.captioned(self.stream.encode(image))
 
     def flush(self) -> list[Packet]:
-        return self.captioned(last_packets(self.stream))
+        with naming_memory(self.plan):
+            return self.captioned(last_packets(self.stream))
 
     def captioned(self, packets: list[Packet]) -> list[Packet]:
         """Return the packets with the captions of their frames."""

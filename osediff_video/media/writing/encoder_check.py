@@ -26,6 +26,8 @@ HIGHEST_CRF = {"libx264": 51, "libx265": 51, "libsvtav1": 63, "libvpx-vp9": 63} 
 HELD_FRAMES = 48
 """An encoder reaches its full memory after so many frames."""
 
+LEAST_BYTES = 8  # for each pixel: any encoder with its input, for one frame at the fastest preset
+
 HIGHEST_BITRATE = {"libsvtav1": 100_000_000}
 """In bits a second."""
 
@@ -72,12 +74,14 @@ def check_size(plan: EncoderPlan) -> None:
 
 def check_memory(plan: EncoderPlan, encoding: Encoding, frames: int | None) -> None:
     """Raise OutOfMemoryError where the encoder alone cannot fit: the system would kill the job without a word."""
-    needed = estimate_encoder_bytes(plan.codec, dict(plan.options), default_threads()) * plan.width * plan.height
-    if encoding.preset or encoding.options or (frames or HELD_FRAMES) < HELD_FRAMES or needed <= (free := free_ram()):
-        return
-    if needed > free + psutil.swap_memory().free:
+    pixel_bytes = LEAST_BYTES
+    if not (encoding.preset or encoding.options) and (frames or HELD_FRAMES) >= HELD_FRAMES:
+        pixel_bytes = max(pixel_bytes, estimate_encoder_bytes(plan.codec, dict(plan.options), default_threads()))
+    needed = pixel_bytes * plan.width * plan.height
+    free = free_ram()
+    if needed > free and needed > free + psutil.swap_memory().free:
         raise OutOfMemoryError(
-            f"not enough memory: {plan.codec} needs {naturalsize(needed)} at {plan.width} x {plan.height}, "
+            f"not enough memory: {plan.codec} needs at least {naturalsize(needed)} at {plan.width} x {plan.height}, "
             f"{naturalsize(free)} are free; close other programs, or choose a smaller --size or a faster --preset"
         )
 
@@ -113,6 +117,7 @@ def try_encoder(plan: EncoderPlan, container_format: str, encoding: Encoding | N
     a --crf or --preset that a codec does not have is only said, since scripts give them for any codec.
     """
     check_size(plan)
+    check_memory(plan, Encoding(), frames=1)  # in a container, opening alone may get the process killed
     notes = [] if encoding is None else check_quality(encoding, plan) + check_bitrate(plan)
     try:
         extended = EXTENDED.get(container_format, {})
