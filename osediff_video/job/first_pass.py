@@ -50,18 +50,13 @@ class FirstPass:
 
 def write_first_pass(folder: Path, first_pass: FirstPass) -> None:
     """Store a first pass in the folder of a job. Raises OutputError."""
+    values = vars(first_pass) | {
+        "order": order_values(first_pass.order),
+        "bookmarks": [None if mark is None else asdict(mark) for mark in first_pass.bookmarks],
+        "faults": asdict(first_pass.faults),
+        "jumps": [[str(jump.at_s), str(jump.by_s)] for jump in first_pass.jumps],
+    }
     try:
-        values = {
-            "order": order_values(first_pass.order),
-            "frames": first_pass.frames,
-            "segment_frames": first_pass.segment_frames,
-            "bookmarks": [None if mark is None else asdict(mark) for mark in first_pass.bookmarks],
-            "cuts": list(first_pass.cuts),
-            "faults": asdict(first_pass.faults),
-            "jumps": [[str(jump.at_s), str(jump.by_s)] for jump in first_pass.jumps],
-            "damage": list(first_pass.damage),
-            "curves": list(first_pass.curves),
-        }
         write_sealed(folder / FILE, values)
     except OSError as error:
         raise OutputError(f"{folder}: cannot be written ({error})") from error

@@ -1,6 +1,7 @@
 """Upscale and encode consecutive segments. Every kind of job does so here, in whichever process."""
 
 from collections.abc import Callable
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
@@ -58,14 +59,15 @@ def write_segments(
         add(writer.finish(bookmarks.take((writer.index + 1) * plan.segment_frames)))
 
     try:
-        for index, frame in frames:
-            if writer is not None and writer.index != index:
-                finish(writer)
-                writer = None
-                trim_heap()  # or the holes that the encoder leaves add 100 MB at 1080p
-            writer = writer or SegmentWriter(folder, index, plan.encoder)
-            writer.write(frame)
-            report(writer.count)
+        with closing(results):
+            for index, frame in frames:
+                if writer is not None and writer.index != index:
+                    finish(writer)
+                    writer = None
+                    trim_heap()  # or the holes that the encoder leaves add 100 MB at 1080p
+                writer = writer or SegmentWriter(folder, index, plan.encoder)
+                writer.write(frame)
+                report(writer.count)
         if writer is not None:
             announce("")  # the last clip is done
             with doing("encoding the last frames"):
@@ -74,4 +76,3 @@ def write_segments(
     finally:
         if writer is not None:
             writer.discard()
-        results.close()

@@ -7,10 +7,10 @@ import re
 import shutil
 import sys
 import tempfile
-import threading
 import time
 from collections import deque
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -224,25 +224,15 @@ def send_segment(folder: Path, index: int) -> Iterator[Any]:
 
 def told(work: Callable[[Callable[[int], None]], None]) -> Iterator[int]:
     """Run `work` in a thread and yield what it tells, now and then. Raises what it raises."""
-    news: queue.Queue[int | BaseException | None] = queue.Queue()
-
-    def run() -> None:
-        try:
-            work(news.put)
-            news.put(None)
-        except BaseException as error:  # raised where the news are read
-            news.put(error)
-
-    thread = threading.Thread(target=run, name="segment", daemon=True)
-    thread.start()
+    news = queue.Queue[int | None]()
+    future = ThreadPoolExecutor(1, "segment").submit(work, news.put)
+    future.add_done_callback(lambda _: news.put(None))
     said = -math.inf
-    while (item := news.get()) is not None:
-        if isinstance(item, BaseException):
-            raise item
+    while (frames := news.get()) is not None:
         if time.monotonic() - said > TELL_S:
             said = time.monotonic()
-            yield item
-    thread.join()
+            yield frames
+    future.result()
 
 
 def files_in(folder: Path) -> Files:

@@ -13,7 +13,9 @@ import pytest
 from image_core.device.cgroups import read_cpu_quota
 from image_core.device.processor import default_threads
 from osediff_video import Encoding, VideoOptions, api, load_upscaler, probe, unfinished_frames
+from osediff_video.chain import build_pipeline
 from osediff_video.files.suffixes import job_folder
+from osediff_video.run.look_ahead import survey_segments
 from osediff_video.run.processes import layout, pool
 from tests.cli.test_cli import run
 from tests.osediff_video.stages.test_interpolation import clip
@@ -92,6 +94,16 @@ def test_the_bits_are_those_of_one_process(scale, video, source, tmp_path, monke
     assert [line for line in said if " process" in line] == ["2 processes share the segments"]
     assert result.verification.ok and packets(result.target, "video") == packets(whole.target, "video")
     assert [state.frames for state in states] == list(range(1, whole.frames + 1)) and not list_workers()
+
+
+@integration
+def test_a_segment_is_ready_before_the_whole_video_is_read(source):
+    pipeline = build_pipeline(probe(source, scale=2), load_upscaler("lite-x2"))
+    cuts = []
+    runs = survey_segments(pipeline, on_cut=cuts.append)
+    first = next(runs)
+    assert set(range(24 + pipeline.lookahead_frames)) <= first.marks.keys() and 70 not in cuts
+    assert [run.first for run in runs] == [1, 2, 3, 4, 5] and 70 in cuts
 
 
 ON_GPU = """
