@@ -11,7 +11,7 @@ import time
 from pathlib import Path
 
 from osediff_video import ModelCache, Runner, Task, UpscaleOptions, VideoOptions, preview
-from osediff_video.workflow.batch.estimate import Estimator
+from osediff_video.workflow.batch.rough_time import Estimator
 
 
 def main() -> None:

@@ -11,8 +11,8 @@ from humanize import naturalsize
 from image_core.errors import OutputError
 from osediff_video.files.target import find_existing
 from osediff_video.media.writing.room import LEAST_BYTES_PER_PIXEL
-from osediff_video.planning.estimate import estimate_video_bytes
 from osediff_video.planning.plan import VideoPlan
+from osediff_video.planning.rough_size import estimate_video_bytes
 
 FAT = ("vfat", "msdos", "msdosfs", "fat", "fat16", "fat32")
 FAT_LIMIT = (1 << 32) - 1

@@ -20,8 +20,8 @@ from osediff_video.files.placing import put_in_place
 from osediff_video.files.suffixes import job_folder
 from osediff_video.files.target import check_target
 from osediff_video.job.finalize import export_images
-from osediff_video.job.forecast import SizeForecast
 from osediff_video.media.writing import frames as export
+from osediff_video.run.measured_estimate import SizeForecast
 from tests.support.media_files import sample_image
 
 integration = pytest.mark.integration

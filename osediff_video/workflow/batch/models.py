@@ -15,7 +15,7 @@ from image_core.options.upscale import Engine, Precision, UpscaleOptions
 from image_core.upscalers.interface import Upscaler
 from osediff_video.chain import list_image_stages
 from osediff_video.stages.faces.build import LIKENESS_NOTE
-from osediff_video.workflow.batch.estimate import Estimator
+from osediff_video.workflow.batch.rough_time import Estimator
 from osediff_video.workflow.batch.task import Task
 
 PER_FILE = ("scale", "strength", "adaptive", "keep_tones", "restore_color", "force_color", *Controls._fields)

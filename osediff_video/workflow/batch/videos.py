@@ -12,9 +12,10 @@ from osediff_video.job.begin import plan_run
 from osediff_video.job.folder import unfinished_frames
 from osediff_video.job.manifest import build_manifest
 from osediff_video.job.result_record import ResultRecord
-from osediff_video.planning.estimate import estimate_video_bytes
+from osediff_video.planning.rough_size import estimate_video_bytes
 from osediff_video.planning.plan import VideoPlan, deciding_factor, plan_opened
 from osediff_video.planning.room import check_file_size
+from osediff_video.planning.rough_size import estimate_video_bytes
 from osediff_video.run.frame_trial import estimate_sequence, warn_of_room
 from osediff_video.run.video import Result, find_finished, run_video
 from osediff_video.stages.clips import describe_clips

@@ -19,7 +19,7 @@ from osediff_video.run.video import Result, require_verified, run_plan, run_vide
 from osediff_video.sources.open import open_source
 from osediff_video.types import MILLISECOND
 from osediff_video.types.progress import Progress
-from osediff_video.workflow.batch.estimate import estimate_job
+from osediff_video.workflow.batch.rough_time import estimate_job
 from osediff_video.workflow.preview.size_estimate import weigh_whole, whole_bytes
 from osediff_video.workflow.preview.still import around
 

@@ -9,7 +9,6 @@ import pytest
 
 from image_core.errors import OutputError
 from osediff_video import Encoding, VideoOptions, probe
-from osediff_video.job.forecast import SizeForecast
 from osediff_video.media.writing import reencode
 from osediff_video.media.writing.encoder import plan_encoder
 from osediff_video.media.writing.encoder_check import try_encoder

@@ -20,7 +20,7 @@ from osediff_video.prefetch import prefetch
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stages.clips import Clips, describe_clips
 from osediff_video.warmup import NEVER, Driver, Link, Span
-from osediff_video.workflow.batch.estimate import Estimator
+from osediff_video.workflow.batch.rough_time import Estimator
 from tests.support.media_files import write_video
 from tests.support.toned_clips import TONE, HashedClips, TonedClips
 
