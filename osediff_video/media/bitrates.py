@@ -1,25 +1,35 @@
-"""Measure bitrates for estimates of the file size: of copied audio, and of frames in a trial encode."""
+"""Measure the data rates of a file's audio and frames, for the estimate of a result's size."""
 
-import io
-from collections.abc import Iterable, Sequence
-from dataclasses import replace
+from collections.abc import Sequence
 from pathlib import Path
 
 import av
-import cv2
 
-from osediff_video.media.container import open_container
+from osediff_video.media.audio import BITS_A_CHANNEL
+from osediff_video.media.container import open_container, video_stream
 from osediff_video.media.stream_plan import StreamPlan
-from osediff_video.media.writing.encoder import Encoder, EncoderPlan, add_video
-from osediff_video.types import Frame
 
 MEASURED_S = 10
-TRIAL_PX = 320
 
 
 def audio_bytes_per_s(path: Path, streams: Sequence[StreamPlan]) -> float:
-    """Return the data rate of the audio streams that are copied, from the start of the file. Raises MediaError."""
-    copied = [stream.index for stream in streams if stream.kind == "audio" and stream.action == "copy"]
+    """Return the data rate of the audio in a result. path, streams: of the source. Raises MediaError."""
+    audio = [stream for stream in streams if stream.kind == "audio"]
+    copied = [stream.index for stream in audio if stream.action == "copy"]
+    converted = [stream.index for stream in audio if stream.action == "convert"]
+    return measure_rate(path, copied) + count_channels(path, converted) * BITS_A_CHANNEL / 8
+
+
+def count_channels(path: Path, indices: Sequence[int]) -> int:
+    """Return the number of channels in some audio streams. Raises MediaError."""
+    if not indices:
+        return 0
+    with open_container(path) as container:
+        return sum(stream.channels for stream in container.streams.audio if stream.index in indices)
+
+
+def measure_rate(path: Path, copied: Sequence[int]) -> float:
+    """Return the bytes per second of the streams with these indices, from the start of the file. Raises MediaError."""
     if not copied:
         return 0.0
     size, duration_s = 0, 0.0
@@ -37,16 +47,7 @@ def audio_bytes_per_s(path: Path, streams: Sequence[StreamPlan]) -> float:
     return size / duration_s if duration_s else 0.0
 
 
-def trial_bytes_per_frame(frames: Iterable[Frame], plan: EncoderPlan) -> float:
-    """Encode frames at a small size and return their mean size; 0 for no frames. Raises MediaError."""
-    factor = min(1.0, TRIAL_PX / max(plan.width, plan.height))
-    width, height = (max(64, round(side * factor / 16) * 16) for side in (plan.width, plan.height))
-    small = replace(plan, width=width, height=height, time_base=1 / plan.rate, alpha=False)
-    size = count = 0
-    with av.open(io.BytesIO(), "w", format="matroska") as container:
-        encoder = Encoder(add_video(container, small), small)
-        for count, frame in enumerate(frames, 1):
-            image = cv2.resize(frame.image, (width, height), interpolation=cv2.INTER_AREA)
-            size += sum(packet.size for packet in encoder.encode(Frame(image, count, 1)))
-        size += sum(packet.size for packet in encoder.flush()) if count else 0
-    return size / max(1, count)
+def read_frame_sizes(path: Path) -> list[int]:
+    """Return the bytes of each encoded frame of a video, in decoding order. Raises MediaError."""
+    with open_container(path) as container:
+        return [packet.size for packet in container.demux(video_stream(container, path)) if packet.size]

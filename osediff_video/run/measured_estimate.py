@@ -1,29 +1,77 @@
-"""Predict the size of the output and the disk space of a running job from its finished segments."""
+"""Extrapolate the time and the size of a job from frames that were really upscaled and encoded.
 
+The sample of a preview is a short job. That of a running job is its finished segments, and its time left is
+`Progress.eta_s`. Before any frame exists, there is the rough estimate: `planning/rough_size.py` and
+`workflow/batch/rough_time.py`.
+"""
+
+import math
 from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, field
 from functools import cached_property
+from pathlib import Path
 from statistics import fmean
 
 import av
 
 from image_core.errors import OseDiffError
+from image_core.upscalers.interface import Upscaler
 from osediff_video.files.suffixes import job_folder
-from osediff_video.media.bitrates import audio_bytes_per_s
+from osediff_video.media.bitrates import audio_bytes_per_s, read_frame_sizes
 from osediff_video.media.writing.frames import measure_image, stored_frames
 from osediff_video.media.writing.room import available_bytes, count_sequence_peak, peak_bytes, shortage
 from osediff_video.media.writing.segment import Segment
 from osediff_video.planning.plan import VideoPlan
+from osediff_video.run.processes.layout import estimate_speedup
 from osediff_video.sources.sampling import find_sampling
 
 ENOUGH_SHARE, ENOUGH_SEGMENTS = 0.1, 15
 """A tenth of the video, or a minute: the first seconds of a film are titles, which compress to almost nothing."""
 
 
+@dataclass(frozen=True)
+class EncodedSample:
+    """Hold the number and the size of some encoded frames.
+
+    keyframe_bytes: what the keyframe that begins a segment takes beyond another frame. Whole segments have the
+    same share of keyframes as the job, and so need not give it.
+    """
+
+    frames: int
+    bytes: int
+    keyframe_bytes: float = 0
+
+
+def measure_file(path: Path) -> EncodedSample:
+    """Return the frames of a short result as a sample. Raises MediaError."""
+    sizes = read_frame_sizes(path)
+    return EncodedSample(len(sizes), sum(sizes), sizes[0] - fmean(sizes[1:] or sizes))
+
+
+def measure_segments(segments: Sequence[Segment]) -> EncodedSample:
+    """Return finished segments as a sample."""
+    return EncodedSample(sum(len(segment.order) for segment in segments), sum(segment.bytes for segment in segments))
+
+
+def extrapolate_frames(plan: VideoPlan, sample: EncodedSample, total: int) -> float:
+    """Return the bytes of `total` frames that are encoded as the sample is."""
+    segment_frames = plan.output_frames(plan.segment_frames) or 1
+    scale = total / sample.frames
+    # a short sample has a larger share of keyframes than the job
+    surplus = scale * math.ceil(sample.frames / segment_frames) - math.ceil(total / segment_frames)
+    return scale * sample.bytes - surplus * sample.keyframe_bytes
+
+
+def extrapolate_seconds(plan: VideoPlan, model: Upscaler, sample_s: float, sampled: int, frames: int) -> float:
+    """Return the seconds of so many source frames, if `sampled` of them took `sample_s`."""
+    speedup = estimate_speedup(plan, model, frames) / estimate_speedup(plan, model, sampled)
+    return sample_s * frames / sampled / speedup
+
+
 @dataclass
 class SizeForecast:
-    """Estimate the file size of one job. warn: called once if the disk will not hold the job."""
+    """Estimate the size of one job's result. warn: called once if the disk will not hold the job."""
 
     plan: VideoPlan
     warn: Callable[[str], None] = lambda _: None
@@ -34,33 +82,38 @@ class SizeForecast:
 
     @cached_property
     def audio_bytes_per_frame(self) -> float:
-        """Return what copied audio adds to each frame; the source is read when this is first needed."""
+        """Return what the audio adds to each frame; the source is read when this is first needed."""
         return audio_bytes_per_s(self.plan.path, self.plan.streams) / self.plan.encoder.rate
 
-    def whole_bytes(self, segments: Sequence[Segment], total: int | None) -> int | None:
-        """Return the expected size of `total` frames; None while too few are encoded, and for a GIF."""
-        if total and self.plan.is_sequence:
-            return self.sequence_bytes(segments, total)
-        if not total or not self.plan.is_video:
-            return None
-        audio = total * self.audio_bytes_per_frame
-        video = None
-        if is_enough(segments, total):
-            video = total * count_frame_bytes(segments)
-            self.watch_room(len(segments), peak_bytes(self.plan.encoder, total, video, audio))
-        if self.plan.encoder.bitrate:
-            video = float(total * self.plan.encoder.bitrate / 8 / self.plan.encoder.rate)
-        return None if video is None else round(video + audio)
+    def video_bytes(self, sample: EncodedSample, total: int) -> int:
+        """Return the size of a video of `total` frames, with its audio. Raises MediaError."""
+        encoder = self.plan.encoder
+        if encoder.bitrate:
+            video = float(total / encoder.rate * encoder.bitrate / 8)
+        else:
+            video = extrapolate_frames(self.plan, sample, total)
+        return round(video + total * self.audio_bytes_per_frame)
 
-    def sequence_bytes(self, segments: Sequence[Segment], total: int) -> int | None:
-        if not is_enough(segments, total):
+    def whole_bytes(self, segments: Sequence[Segment], total: int | None) -> int | None:
+        """Return the size of a running job's `total` frames; None while too few are encoded, and for a GIF."""
+        if not total or not (self.plan.is_video or self.plan.is_sequence):
             return None
+        sample = measure_segments(segments)
+        if len(segments) < ENOUGH_SEGMENTS and sample.frames < total * ENOUGH_SHARE:
+            return self.video_bytes(sample, total) if self.plan.encoder.bitrate else None
+        stored = extrapolate_frames(self.plan, sample, total)
+        if self.plan.is_sequence:
+            return self.sequence_bytes(segments, total, stored / total)
+        self.watch_room(len(segments), peak_bytes(self.plan.encoder, total, stored, total * self.audio_bytes_per_frame))
+        return self.video_bytes(sample, total)
+
+    def sequence_bytes(self, segments: Sequence[Segment], total: int, stored: float) -> int | None:
+        """Return the size of an image sequence. stored: the bytes of one frame in a segment."""
         if len(segments) >= 2 * self.sampled_segments:  # ever more rarely, since the job waits for it
             self.sampled_segments = len(segments)
             self.sample_image(segments[-1])
         if not self.image_shares:
             return None
-        stored = count_frame_bytes(segments)
         image = stored * fmean(self.image_shares)
         if len(segments) != self.checked_segments:
             self.watch_room(len(segments), count_sequence_peak(self.plan.target, total, stored, image))
@@ -70,7 +123,7 @@ class SizeForecast:
         frames = stored_frames(job_folder(self.plan.target), [segment])
         with suppress(OSError, av.FFmpegError, OseDiffError), closing(frames):  # the export reports it
             image = measure_image(next(frames)[0], self.plan.encoder, find_sampling(self.plan.info))
-            self.image_shares.append(image / count_frame_bytes([segment]))
+            self.image_shares.append(image * len(segment.order) / segment.bytes)
 
     def watch_room(self, segments: int, needed: float) -> None:
         """Compare the expected need with the disk, once for each new segment.
@@ -83,12 +136,3 @@ class SizeForecast:
         if needed > (available := available_bytes(self.plan.target)):
             self.has_warned = True
             self.warn(f"note: make room on the disk of {self.plan.target}: about {shortage(needed, available)}")
-
-
-def is_enough(segments: Sequence[Segment], total: int) -> bool:
-    return len(segments) >= ENOUGH_SEGMENTS or sum(len(segment.order) for segment in segments) >= total * ENOUGH_SHARE
-
-
-def count_frame_bytes(segments: Sequence[Segment]) -> float:
-    """Return the mean size of a frame in the segments."""
-    return sum(segment.bytes for segment in segments) / sum(len(segment.order) for segment in segments)

@@ -1,4 +1,7 @@
-"""Estimate the time of a job. `benchmarks.estimates` compares it with real jobs."""
+"""Estimate the time of a job roughly, without running the chain. Its size is in `planning/rough_size.py`.
+
+`benchmarks.estimates` compares both with real jobs.
+"""
 
 import copy
 import math
@@ -47,11 +50,6 @@ REPAIR_S = {"deflicker": 0.3e-6, "despot": 0.4e-6, "stabilize": 0.7e-6}
 INTERPOLATE_S = 0.45e-6  # of a new frame
 
 
-def estimate_job(plan: VideoPlan, model: Upscaler, frames: int, frame_s: float) -> float:
-    """Return the seconds of so many source frames, if one process takes `frame_s` for each."""
-    return frames * frame_s / estimate_speedup(plan, model, max(1, frames))
-
-
 class ClipCost(NamedTuple):
     """Hold the seconds of a model that reads clips: for each pixel that it computes, and once for each call."""
 
@@ -89,7 +87,7 @@ class Estimator:
         if isinstance(model, ClipUpscaler):
             return START_S + self._estimate_clips(plan, model, frames) + frames * other_s
         frame_s = source_pixels * self._time_networks(plan, model) * VIDEO_SHARE + other_s
-        return START_S + estimate_job(plan, model, frames, frame_s)
+        return START_S + frames * frame_s / estimate_speedup(plan, model, max(1, frames))
 
     def _estimate_still(self, size: Size, model: ClipUpscaler) -> float:
         cost = self._time_clip(model, latents=0)

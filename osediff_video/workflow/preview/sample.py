@@ -15,12 +15,11 @@ from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import VideoPlan
+from osediff_video.run.measured_estimate import SizeForecast, extrapolate_seconds, measure_file
 from osediff_video.run.video import Result, require_verified, run_plan, run_video
 from osediff_video.sources.open import open_source
 from osediff_video.types import MILLISECOND
 from osediff_video.types.progress import Progress
-from osediff_video.workflow.batch.rough_time import estimate_job
-from osediff_video.workflow.preview.size_estimate import weigh_whole, whole_bytes
 from osediff_video.workflow.preview.still import around
 
 MOST_STARTUP = 0.25
@@ -54,14 +53,13 @@ class Sample:
 class PlannedSample:
     """Hold a sample before its work.
 
-    order, plan, finished: of the sample. whole: the options that select the whole job.
+    order, plan, finished: of the sample.
     frames: of the source in the whole job; None when the container does not say.
     """
 
     order: Order
     plan: VideoPlan
     finished: ResultRecord | None
-    whole: VideoOptions
     frames: int | None
 
 
@@ -92,7 +90,7 @@ def plan_sample(whole: Order, at_s: Fraction | None, seconds: Fraction) -> Plann
         start_s = at_s if at_s is not None else begins_s + (ends_s - begins_s) / 3
         order = replace(whole, options=select_part(whole.source, options, start_s, seconds))
     plan, finished = plan_run(order)
-    return PlannedSample(order, plan, finished, options, info.frame_count_estimate)
+    return PlannedSample(order, plan, finished, info.frame_count_estimate)
 
 
 def run_sample(
@@ -110,7 +108,6 @@ def run_sample(
     model = choose_job_model(plan, upscaler)
     if not frames:
         return Sample(require_verified(run_plan(plan, model, progress, planned)), part, frames)
-    weight = weigh_whole(plan, sample.plan.encoder, sample.whole, frames)
     startup_s = 0.0
 
     def report(state: Progress) -> None:
@@ -120,10 +117,11 @@ def run_sample(
 
     result = require_verified(run_plan(plan, model, report, planned))
     once_s = min(startup_s, MOST_STARTUP * result.elapsed_s)
-    sampled = result.frames * frames / (plan.output_frames(frames) or frames)  # in source frames
-    frame_s = (result.elapsed_s - once_s) / estimate_job(plan, model, max(1, round(sampled)), 1.0)
-    whole_s = once_s + estimate_job(plan, model, frames, frame_s)
-    return Sample(result, part, plan.output_frames(frames), whole_bytes(plan, result, frames, weight), whole_s)
+    total = plan.output_frames(frames) or frames
+    sampled = max(1, round(result.frames * frames / total))  # in source frames
+    whole_s = once_s + extrapolate_seconds(plan, model, result.elapsed_s - once_s, sampled, frames)
+    whole_bytes = SizeForecast(plan).video_bytes(measure_file(result.target), total)
+    return Sample(result, part, total, whole_bytes, whole_s)
 
 
 def select_part(source: Path, options: VideoOptions, start_s: Fraction, seconds: Fraction) -> VideoOptions:

@@ -132,7 +132,7 @@ def test_a_preview_reports_from_start_to_end_and_converts_only_what_browsers_ref
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("step", ["loading", "comparison (", "file size", "verifying"])
+@pytest.mark.parametrize("step", ["loading", "comparison (", "verifying"])
 def test_a_preview_stops_in_any_step_and_reports_no_more(source, folder, step):
     activities = []
 
