@@ -9,15 +9,23 @@ import psutil
 from humanize import naturalsize
 
 from image_core.errors import OutputError
+from image_core.upscalers.interface import Upscaler
 from osediff_video.files.target import find_existing
-from osediff_video.media.writing.room import LEAST_BYTES_PER_PIXEL
+from osediff_video.media.writing.frames import count_raw_bytes
+from osediff_video.media.writing.room import (
+    LEAST_BYTES_PER_PIXEL,
+    available_bytes,
+    count_sequence_peak,
+    describe_shortage,
+)
 from osediff_video.planning.plan import VideoPlan
-from osediff_video.planning.rough_size import estimate_video_bytes
+from osediff_video.planning.rough_size import estimate_sequence, estimate_video_bytes
 
 FAT = ("vfat", "msdos", "msdosfs", "fat", "fat16", "fat32")
 FAT_LIMIT = (1 << 32) - 1
 LEAST_FREE_BYTES = 16 << 20
 SIZE_MARGIN = 2  # noise and motion make a file larger than estimated
+NOISE_BYTES = 1.2  # the most that a byte of pure noise takes when it is compressed
 
 
 def measure_free_bytes(folder: Path) -> int:
@@ -60,3 +68,16 @@ def check_file_size(plan: VideoPlan) -> list[str]:
     if least > limit:
         raise OutputError(problem)
     return [problem] if expected * (1 if plan.encoder.bitrate else SIZE_MARGIN) > limit else []
+
+
+def warn_of_room(plan: VideoPlan, model: Upscaler | None = None) -> str | None:
+    """Return a warning if an image sequence will probably not fit on its disk. Raises as `estimate_sequence`."""
+    total = plan.output_frames(plan.info.frame_count_estimate)
+    if not (plan.is_sequence and total):
+        return None
+    available = available_bytes(plan.target)
+    most = NOISE_BYTES * count_raw_bytes(plan.encoder)
+    if count_sequence_peak(plan.target, total, most, most) <= available:  # no frame needs to be read
+        return None
+    space = estimate_sequence(plan, model)
+    return describe_shortage(plan.target, space.peak_bytes, available) if space else None

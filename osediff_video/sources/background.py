@@ -66,10 +66,11 @@ def read_throughout(source: Source) -> Iterator[Frame]:
     return iter(())
 
 
-def read_places(source: Source) -> Iterator[Frame]:
+def read_places(source: Source, count: int = PLACES) -> Iterator[Frame]:
+    """Yield a frame from each of `count` evenly spread places of the selected part. Raises MediaError."""
     info = source.info
-    for place in range(PLACES):
-        share = Fraction(2 * place + 1, 2 * PLACES)
+    for place in range(count):
+        share = Fraction(2 * place + 1, 2 * count)
         if isinstance(source, VideoSource):
             start_s = info.begins_s if source.start_s is None else source.start_s
             end_s = info.begins_s + Fraction(info.duration_s or 0)

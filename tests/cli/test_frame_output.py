@@ -15,7 +15,7 @@ from PIL import Image
 
 from cli.main import cli
 from image_core.errors import OutputError
-from osediff_video import probe, upscale
+from osediff_video import Runner, Task, UpscaleOptions, VideoOptions, probe, upscale
 from osediff_video.files.placing import put_in_place
 from osediff_video.files.suffixes import job_folder
 from osediff_video.files.target import check_target
@@ -78,6 +78,28 @@ def test_the_planned_peak_holds_the_real_one_and_a_smaller_disk_gets_a_warning_f
     assert "too small" in run(*words[:-1]).stderr.partition("frame 1")[0]
     set_free(monkeypatch, 2 * peaks[-1])
     assert "too small" not in run(*words[:-1], "--overwrite").stderr
+
+
+@integration
+@pytest.mark.parametrize(("mode", "grain"), [("RGB", 0), ("RGB", 6), ("RGBA", 0), ("I;16", 0)])
+def test_the_planned_peak_of_smooth_frames_holds_grain_transparency_and_16_bits(mode, grain):
+    Path("in").mkdir()
+    ramp = np.linspace(60, 200, 128) + np.zeros((96, 1))
+    pixels = (ramp * 257).astype(np.uint16) if mode == "I;16" else ramp.astype(np.uint8)
+    image = Image.fromarray(pixels).convert(mode)
+    if mode == "RGBA":
+        image.putalpha(Image.fromarray(np.random.default_rng(0).integers(0, 256, ramp.shape, np.uint8)))
+    for number in range(3):
+        image.save(f"in/{number}.png")
+    task = Task(Path("in"), Path("out"), False, "none", UpscaleOptions(2), VideoOptions(grain=grain))
+    planned = Runner().plan(task)
+    peaks = []
+
+    def measure(_):
+        peaks.append(sum(path.stat().st_size for path in Path("out.osediff").glob("**/[0-9]*")))
+
+    upscale("in", "out", model="none", scale=2, video=task.video, progress=measure)
+    assert planned.peak_bytes >= peaks[-1]
 
 
 @integration
