@@ -34,7 +34,7 @@ from osediff_video.media.writing.stdout import write_pipe
 from osediff_video.pipeline.pipeline import Numbered
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import VideoPlan
-from osediff_video.run.frame_trial import warn_of_room
+from osediff_video.planning.room import warn_of_room
 from osediff_video.run.measured_estimate import SizeForecast
 from osediff_video.run.segments import FIRST_FRAMES, make_segments
 from osediff_video.stages.pace import InTime
