@@ -5,9 +5,10 @@ from fractions import Fraction
 
 import pytest
 
-from osediff_video import Progress, VideoOptions, preview, upscale
+from osediff_video import Progress, VideoOptions, preview, probe, upscale
 from osediff_video.options.parsing import parse_size
 from osediff_video.planning.output_format import output_size
+from osediff_video.run.measured_estimate import EncodedSample, extrapolate_frames
 from tests.support.media_files import write_video
 from tests.support.plain_resize import PlainResize
 
@@ -59,6 +60,22 @@ def test_a_running_job_predicts_its_file_size_from_the_first_segment(tmp_path):
     result = upscale(source, tmp_path / "out.mkv", model=PlainResize(2), video=AS_IT_IS, progress=seen.append)
     assert seen[99].estimated_bytes is None and seen[0].startup_s == seen[0].elapsed_s == seen[-1].startup_s
     assert seen[100].estimated_bytes == pytest.approx(result.target.stat().st_size, rel=0.25)
+
+
+@pytest.mark.parametrize(("frames", "keyframes"), [(10, 1), (100, 1), (130, 2), (250, 3)])
+def test_samples_of_any_length_count_one_keyframe_for_each_segment_of_the_job(tmp_path, frames, keyframes):
+    plan = probe(write_video(tmp_path / "in.mkv", [0, 512, 1024]))
+    assert plan.segment_frames == 100
+    sample = EncodedSample(frames, 10 * frames + 500 * keyframes, keyframe_bytes=500)
+    assert extrapolate_frames(plan, sample, 250) == pytest.approx(10 * 250 + 500 * 3)
+
+
+def test_a_preview_counts_audio_that_is_converted(tmp_path):
+    source = write_video(tmp_path / "in.mkv", [512 * n for n in range(50)], size=(16, 16), sound_from=Fraction(0))
+    slow = replace(AS_IT_IS, slow_motion=2)
+    made = preview(source, tmp_path, model=PlainResize(2), seconds=0.4, suffix=".mp4", video=slow)
+    result = upscale(source, tmp_path / "out.mp4", model=PlainResize(2), video=slow)
+    assert 1 <= made.whole_bytes / result.target.stat().st_size <= 2  # a pure tone does not use up the bitrate
 
 
 def test_a_sample_in_a_still_part_begins_with_the_frame_that_is_shown(tmp_path):
