@@ -109,11 +109,6 @@ class Planner:
     def find_earlier(self) -> EarlierResults:
         return EarlierResults(self.folders, self.actions.queue.memory.recall_outputs())
 
-    def list_estimates(self, keys: list[str]) -> dict[str, Any]:
-        """Return the present time and size of files, by the `key` of their findings."""
-        costs = {key: self.estimates.estimate(key) for key in keys}
-        return {key: cost._asdict() for key, cost in costs.items() if cost}
-
     def build_request(self, file: OpenFile) -> Request:
         """Return the request of a file, without a target. Raises OseDiffError."""
         source = self.folders.readable(file["source"])
@@ -145,8 +140,7 @@ class Planner:
         return str(target.relative_to(folder) if target.is_relative_to(folder) else target)
 
     def _estimate(self, request: Request, seconds: float, size: int) -> dict[str, Any]:
-        self.estimates.add_plan(request, Cost(seconds, size))
-        return {"key": request.key, **self.list_estimates([request.key])[request.key]}
+        return {"key": request.key, **self.estimates.choose(request, Cost(seconds, size))._asdict()}
 
     def _find(self, request: Request) -> RestoreItem:
         source = Path(request.source)

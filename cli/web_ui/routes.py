@@ -66,7 +66,7 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
     def status(request: Request) -> Response:
         previewing = views.progress(request.query_params.get("client", ""))
         facts = {"jobs": actions.listed(is_local), "preview": previewing, "downloads": models.progress()}
-        return answer(facts | {"revision": actions.estimates.revision})
+        return answer(facts)
 
     def setup(_: Request) -> Response:
         remembered = actions.queue.memory.recall_settings()
@@ -102,7 +102,6 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         *list_view_routes(actions, views, planner),
         post("plan", planner.inspect),
         post("findings", planner.describe),
-        post("estimates", lambda body: {"estimates": planner.list_estimates(body["keys"])}),
         *list_queue_routes(actions, planner, is_local),
     ]
 

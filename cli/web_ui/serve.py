@@ -163,8 +163,7 @@ def working(folders: Folders, work: Work) -> Iterator[tuple[Actions, Views]]:
     place = queue_folder(folders)
     take_over(folders, place)
     estimates = Estimates()
-    queue = Queue(place, estimates.wrap(work))
-    estimates.corrected = lambda: queue.revise(estimates.estimate_seconds)
+    queue = Queue(place, work)
     if folders.is_personal:
         folders = add_earlier_places(folders, queue)
     with queue, keeping_views(place.name) as views:

@@ -110,7 +110,9 @@ class Views:
         finally:
             self.previews.pop(client, None)
         if made.whole_s:
-            self.estimates.add_measurement(looked.request, Cost(made.whole_s, made.whole_bytes))
+            key = looked.request.key
+            self.estimates.measured[key] = Cost(made.whole_s, made.whole_bytes)
+            self.queue.revise(lambda request: made.whole_s if request.key == key else None)
         pair = {
             "before": address(made.before),
             "after": address(made.after),

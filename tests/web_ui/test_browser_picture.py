@@ -91,7 +91,7 @@ def test_full_screen_keeps_the_toolbar_and_preview_stands_below_the_picture_on_a
     assert page.locator("#toolbar button").evaluate_all("all => all.every((one) => one.scrollWidth <= one.offsetWidth)")
 
 
-def test_a_preview_corrects_the_one_estimate(page):
+def test_a_preview_replaces_the_rough_estimate(page):
     open_source(page, "clip.mp4", "x3")
     shown_in(page.locator("#total"), "Takes about")
     with page.expect_response("**/api/preview", timeout=LONG_MS) as answer:

@@ -208,6 +208,7 @@ function describeCost({ seconds, bytes, estimate }) {
 
 function showPreview(one, made) {
   one.preview = made;
+  fileList.forget(new Set([one.source]));
   if (one === file) [result, playback, drawing] = [null, null, false];
 }
 
@@ -255,7 +256,6 @@ async function poll() {
     // A finished job takes its file name, and a restart may have ended an error.
     const ended = new Set(done.filter((job) => finished && !finished.has(job.number)).map((job) => job.source));
     fileList.forget(ended);
-    await fileList.correctEstimates(status.revision);
     if (!$('offline').hidden) fileList.forget(new Set(files.map((one) => one.source)));
     if (!$('offline').hidden || (ended.has(file?.source) && !planning)) inspect(false);
     else if (ended.size) renderFiles();

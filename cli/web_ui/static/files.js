@@ -11,7 +11,6 @@ const inView = new Set();
 let app = null;
 let selected = null;
 let fetching = false;
-let revision = 0;  // of the server's estimates
 
 const observer = new IntersectionObserver((entries) => {
   for (const { target, isIntersecting } of entries) {
@@ -36,20 +35,11 @@ export function listEstimated() {
   return [...photos.filter((_, index) => index % step === 0), ...[...rows.keys()].filter((file) => file.kind !== 'photo')];
 }
 
-/** Look at the files again: a finished job has changed what is left to do. sources: of those jobs. */
+/** Look at the files again: a finished job has changed what is left to do, or a preview has measured it. */
 export function forget(sources) {
   for (const file of rows.keys()) {
     if (sources.has(file.source) && findings.has(file)) findings.get(file).outdated = true;
   }
-}
-
-/** Fetch the time and size of all files again if the server has measured something since. */
-export async function correctEstimates(latest) {
-  if (latest === revision) return;
-  const known = [...rows.keys()].map((file) => findings.get(file)).filter((found) => found?.key);
-  const { estimates } = await api('estimates', { keys: known.map((found) => found.key) });
-  for (const found of known) Object.assign(found, estimates[found.key]);
-  revision = latest;
 }
 
 export function show(files, current) {
