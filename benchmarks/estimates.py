@@ -41,23 +41,25 @@ def main() -> None:
                 row = {"source": source.name, "model": done.model, "seconds": round(seconds, 1)}
                 row |= {"plan": round(planned.seconds / seconds, 2), "size": round(planned.bytes / done.bytes, 2)}
                 if arguments.preview:
-                    row["preview"] = round(estimate_by_preview(task, runner, arguments, folder) / seconds, 2)
+                    whole_s, whole_bytes = estimate_by_preview(task, runner, arguments, folder)
+                    row |= {"preview": round(whole_s / seconds, 2), "preview_size": round(whole_bytes / done.bytes, 2)}
             print(json.dumps(row), flush=True)
 
 
-def estimate_by_preview(task: Task, runner: Runner, arguments: argparse.Namespace, folder: str) -> float:
-    """Return the preview's estimate; with --cpu-time, scaled by the share of the CPU that its sample got."""
+def estimate_by_preview(task: Task, runner: Runner, arguments: argparse.Namespace, folder: str) -> tuple[float, int]:
+    """Return the preview's seconds and bytes. --cpu-time scales the time by the share of the CPU that it got."""
     marks = [(time.process_time(), time.monotonic())]
     made = preview(
         task.source,
         folder,
         model=runner.load_model(task),
         seconds=arguments.preview,
+        suffix=task.target.suffix,
         video=task.video,
         progress=lambda _: marks.append((time.process_time(), time.monotonic())),
     )
     share = (marks[-1][0] - marks[0][0]) / (marks[-1][1] - marks[0][1]) if arguments.cpu_time else 1
-    return (made.whole_s or 0) * share
+    return (made.whole_s or 0) * share, made.whole_bytes or 0
 
 
 if __name__ == "__main__":
