@@ -40,7 +40,6 @@ class Outcome:
     ok: it was finished and verified. lines: the log. summary: the result in one line.
     span_s: time of its first frame in the source, and its length.
     target: where the result is, if an earlier one was renamed.
-    seconds: what the result took, if this run made all of it; else 0.
     has_other_job: other unfinished work of the result is in the way.
     """
 
@@ -49,7 +48,6 @@ class Outcome:
     summary: str = ""
     span_s: tuple[float, ...] = ()
     target: Path | None = None
-    seconds: float = 0.0
     has_other_job: bool = False
 
 
@@ -133,7 +131,7 @@ def carry_out_restore(request: Request, log: Log) -> Outcome:
         return Outcome(False, (item.summary, *log.lines), item.summary)
     lines = dict.fromkeys(filter(None, (item.summary, item.replaces, *outcome.lines, *item.notes)))
     span_s = outcome.span_s or (float(request.start or 0), item.duration_s)
-    return Outcome(True, tuple(lines), outcome.summary, span_s, item.target, outcome.seconds)
+    return Outcome(True, tuple(lines), outcome.summary, span_s, item.target)
 
 
 def describe_outcome(ended: osediff_video.Outcome, told: list[str]) -> Outcome:
@@ -151,14 +149,14 @@ def describe_outcome(ended: osediff_video.Outcome, told: list[str]) -> Outcome:
     model = ended.task.model
     made = f"{size}, {label_model(model if isinstance(model, str) else model.name)}, took {clock(ended.seconds)}"
     if not (ended.plan and ended.result):
-        return Outcome(True, (*lines, *ended.notes), f"{ended.size[1]}x{ended.size[0]}, {made}", seconds=ended.seconds)
+        return Outcome(True, (*lines, *ended.notes), f"{ended.size[1]}x{ended.size[0]}, {made}")
     plan = ended.plan
     summary = summarize(plan)
     damage = "; the source is damaged, see the log" * bool(ended.result.faults)
     first = math.ceil((plan.options.start_s or 0) * plan.info.frame_rate)
     span_s = float(first / plan.info.frame_rate), float(ended.result.frames / plan.encoder.rate)
     line = f"{summary.output}, {summary.codec}, {made}{damage}"
-    return Outcome(True, (*lines, *ended.notes), line, span_s, seconds=0.0 if ended.result.resumed else ended.seconds)
+    return Outcome(True, (*lines, *ended.notes), line, span_s)
 
 
 def size_on_disk(path: Path) -> str:
