@@ -3,7 +3,7 @@
 import itertools
 import math
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 from numpy.typing import NDArray
@@ -16,7 +16,7 @@ from osediff_video.media.writing.segment import Segment
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.cropping import CroppedSource
-from osediff_video.sources.folder import FolderSource
+from osediff_video.sources.folder import FolderSource, is_sequence
 from osediff_video.stage import compute_output_format
 from osediff_video.types import Faults
 
@@ -94,6 +94,25 @@ def find_gaps(
         return list(compare_totals(plan, stored.untimed, segments)) if has_end and not faults else []
     gaps = list(compare_times(plan, times, segments))
     return gaps if sum(gap.missing for gap in gaps) > faults.moved else []
+
+
+def collect_faults(plan: VideoPlan) -> Faults:
+    """Return the faults of the whole range that this process has read to its end.
+
+    A video is read from before its first fault in every run, but an image sequence only from where the job resumed.
+    """
+    if plan.options.allow_damaged and is_sequence(plan.path):
+        for _ in plan.source.frames():
+            pass
+    return plan.source.faults
+
+
+def add_gaps(plan: VideoPlan, faults: Faults, gaps: list[Gap]) -> tuple[Faults, list[Gap]]:
+    """Count the gaps of a damaged source as lost video; return the faults, and the gaps that are our own."""
+    if not (faults.is_partial or faults.corrupt_s):
+        return faults, gaps
+    lost_s = sum(gap.missing for gap in gaps) / plan.info.frame_rate
+    return replace(faults, lost_s=faults.lost_s + float(lost_s)), []
 
 
 def is_retimed(plan: VideoPlan) -> bool:

@@ -168,6 +168,7 @@ class FolderSource:
                     raise DamagedFrameError(self.paths[number], str(error)) from error
                 last = last or self.nearest(number)
                 self.faults.repeated.append(pts)
+                self.faults.lost_s = float(len(self.faults.repeated) / self.info.frame_rate)
             yield replace(last, pts=pts)
 
     def nearest(self, number: int) -> Frame:

@@ -142,8 +142,10 @@ class Faults:
         return self != Faults()
 
     @property
-    def total_lost_s(self) -> float:
-        """Return the seconds of video that are known to be lost."""
+    def total_lost_s(self) -> float | None:
+        """Return the seconds of video that are lost; None where that is unknown."""
+        if self.cut_short and self.unread_s is None:
+            return None
         return self.lost_s + (self.unread_s or 0)
 
     @property
@@ -154,8 +156,7 @@ class Faults:
     @property
     def is_serious(self) -> bool:
         """Return whether a second or more of video is lost, or an unknown amount."""
-        is_unknown = self.cut_short is not None and self.unread_s is None
-        return is_unknown or self.total_lost_s >= SERIOUS_LOSS_S
+        return self.total_lost_s is None or self.total_lost_s >= SERIOUS_LOSS_S
 
     @property
     def is_complete(self) -> bool:
@@ -164,7 +165,9 @@ class Faults:
 
     def __str__(self) -> str:
         sentences = []
-        if self.total_lost_s:
+        if self.total_lost_s is None:
+            sentences.append("an unknown amount of video is lost")
+        elif self.total_lost_s:
             sentences.append(f"{round(self.total_lost_s, 2):g} s of video are lost")
         if self.lost:
             sentences.append(

@@ -23,6 +23,9 @@ FALLBACK_RATE = Fraction(25)
 LONGEST_REORDERING = 16
 """So many images at most come between the decoding of one and its presentation (H.264, A.4.2)."""
 
+MOST_COMPARED = 128
+"""A repeated stamp is looked for among so many, because hours of damaged packets may wait for a frame."""
+
 FIELD_PICTURES = ("h264", "hevc", "mpeg2video", "vc1")
 """Codecs in which a packet may hold one of an image's two fields."""
 
@@ -79,7 +82,7 @@ class Presentation:
             return
         if self.begin is None:  # images before the first key frame need others that the file does not hold
             self.begin = packet.pts if packet.is_keyframe else -(1 << 62)
-        if packet.pts >= self.begin and packet.pts not in self.coming:
+        if packet.pts >= self.begin and packet.pts not in self.coming[-MOST_COMPARED:]:
             insort(self.coming, packet.pts)
             if repeats:
                 self.repeats.add(packet.pts)

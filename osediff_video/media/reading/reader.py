@@ -25,17 +25,18 @@ from osediff_video.media.container import (
     video_stream,
 )
 from osediff_video.media.deinterlace import CONTEXT_FRAMES, Deinterlacer, without_combs
+from osediff_video.media.demuxing.holes import Holes
 from osediff_video.media.demuxing.timeline import Presentation, Shown, Timeline
-from osediff_video.media.file_end import FileEnd
+from osediff_video.media.file_end import FileEnd, Shortfall
 from osediff_video.media.interlace.refinement import Progressive
 from osediff_video.media.interlace.stretch import Timed, TimedProgressive
 from osediff_video.media.probe import ALPHA_DECODER
 from osediff_video.media.reading.aspects import Aspects
 from osediff_video.media.reading.frame_converter import FrameConverter
 from osediff_video.media.reading.hidden_frames import is_shown, is_skipped_frame
-from osediff_video.media.reading.skipped_blocks import SkippedBlocks
-from osediff_video.types import Bookmark, Faults, Frame, Jump, VideoInfo, checksum_of, number_of
+from osediff_video.types import Bookmark, Faults, Frame, Jump, VideoInfo, checksum_of
 
+DAMAGE_ERRORS = av.InvalidDataError, av.error.UndefinedError, av.error.PatchWelcomeError, av.error.ExternalError
 MOST_DAMAGED_IN_A_ROW = 100
 SEEK_MARGIN_S = 5
 
@@ -130,6 +131,11 @@ class VideoSource:
         """Return how long a frame lasts that does not say it."""
         return max(1, round(1 / (self.info.frame_rate * self.info.time_base)))
 
+    @property
+    def frame_s(self) -> float:
+        """Return the usual duration of a frame in the file, before deinterlacing."""
+        return float((self.deinterlace.rate if self.deinterlace else 1) / self.info.frame_rate)
+
     def timed_frames(self, start_s: Fraction | None) -> Iterator[TimedProgressive]:
         """Yield decoded frames from `start_s` to the selected end."""
         base, started = self.info.time_base, False
@@ -189,8 +195,10 @@ class VideoSource:
         """
         decoder, codec = self.decoder(stream), stream.codec_context.name
         order = Presentation(codec, container.format.name)
+        holes = Holes(self.info.path, stream, self.frame_s, self.note_hole)
         in_a_row = 0
-        for packet in self.packets(container, stream, sought):
+        has_lost_key = False
+        for packet in self.packets(container, stream, sought, holes):
             if not packet.is_discard and is_shown(codec, packet):
                 order.send(packet, is_skipped_frame(codec, packet))
             if not packet.size and packet.pts is not None:
@@ -198,12 +206,9 @@ class VideoSource:
             try:
                 frames = decoder.decode(packet)
                 in_a_row = 0 if frames else in_a_row
-            except (av.InvalidDataError, av.error.UndefinedError, av.error.PatchWelcomeError) as error:
+            except DAMAGE_ERRORS:
                 in_a_row, frames = in_a_row + 1, []
-                if in_a_row > MOST_DAMAGED_IN_A_ROW:
-                    self.faults.cut_short = f"{in_a_row} damaged packets in a row ({reason(error)})"
-                    yield from self.counted(order.settle(), start_s)
-                    return
+                has_lost_key = has_lost_key or packet.is_keyframe
             except av.EOFError:  # flushed before: a damaged file ended more than once
                 break
             except av.FFmpegError as error:
@@ -213,14 +218,35 @@ class VideoSource:
                 if frame.is_corrupt:
                     self.faults.concealed += 1
                     self.note_corrupt(frame.pts)
-                yield from self.counted(order.receive(frame), start_s)
-        yield from self.counted(order.end(), start_s)
+                    holes.see_damage(holes.latest_s if frame.time is None else frame.time)
+                yield from self.counted(order.receive(frame), holes, start_s, has_lost_key)
+        if in_a_row <= MOST_DAMAGED_IN_A_ROW:
+            yield from self.counted(order.end(), holes, start_s, has_lost_key)
+            return
+        yield from self.counted(order.settle(), holes, start_s, has_lost_key)
+        for pts in order.coming:  # the last good frame does not stand in for all the rest of a file
+            self.note_lost_frame(pts)
+        if not self.faults.cut_short and (self.faults.lost_s or not order.coming):
+            self.faults.cut_short = f"{in_a_row} damaged packets in a row"
+            self.faults.unread_s = 0.0 if order.coming else None
 
-    def counted(self, shown: Iterable[Shown], start_s: Fraction | None) -> Iterator[Timed]:
-        """Yield what is shown and when; note images that were lost, from the start on."""
+    def counted(
+        self, shown: Iterable[Shown], holes: Holes, start_s: Fraction | None, has_lost_key: bool
+    ) -> Iterator[Timed]:
+        """Yield what is shown and when; note the frames in the selected range that were lost.
+
+        has_lost_key: a key frame did not decode. Otherwise frames before the first good one only lack their key frame.
+        """
         for frame, pts, lost in shown:
-            if lost and pts is not None and (start_s is None or pts * self.info.time_base >= start_s):
-                (self.faults.lost if frame is None else self.faults.repeated).append(pts)
+            if pts is not None:
+                time_s = pts * self.info.time_base
+                if lost and self.is_selected(time_s) and (start_s is None or time_s >= start_s):
+                    (self.faults.lost if frame is None else self.faults.repeated).append(pts)
+                    if frame is not None or has_lost_key:
+                        self.note_lost_frame(pts)
+                if lost:
+                    holes.see_damage(float(time_s))
+                holes.see_frame(float(time_s), is_key=frame is not None and frame.key_frame)
             if frame is not None:
                 yield frame, pts
 
@@ -234,7 +260,7 @@ class VideoSource:
         decoder.extradata = stream.codec_context.extradata
         return decoder
 
-    def packets(self, container: InputContainer, stream: VideoStream, sought: bool) -> Iterator[Packet]:
+    def packets(self, container: InputContainer, stream: VideoStream, sought: bool, holes: Holes) -> Iterator[Packet]:
         """Yield the video's packets, on one clock, and the flushing one.
 
         All streams are read, to see whether the file ends where it promises.
@@ -242,19 +268,16 @@ class VideoSource:
         timeline = Timeline(container.format.name)
         end = FileEnd(container, stream, sought)
         finer = max(1, round(ticks(stream) / self.info.time_base))
-        skipped = None
-        if "matroska" in container.format.name:
-            frame_s = Fraction(self.deinterlace.rate if self.deinterlace else 1) / self.info.frame_rate
-            skipped = SkippedBlocks(round(frame_s / ticks(stream)), lambda pts: self.note_corrupt(pts * finer))
         try:
             for packet in readable_packets(container, list(container.streams)):
                 self.last_sign = time.monotonic()
-                if skipped:
-                    skipped.see(packet, packet.stream.index == stream.index)
+                holes.see_packet(packet)
                 if packet.stream.index == stream.index:  # a flushing packet has no stream_index of its own
                     refine(packet, finer)
                     before = len(timeline.jumps)
+                    by_s = timeline.by_s
                     timeline.adjust(packet)
+                    holes.see_video(packet, leap_s=float(by_s - timeline.by_s))
                     if len(timeline.jumps) > before:
                         self.jumps.append(timeline.jumps[-1])
                         self.faults.joined.append(round(timeline.jumps[-1].at_s / self.info.time_base))
@@ -266,21 +289,39 @@ class VideoSource:
                     if packet.stream.type == "audio":
                         timeline.hear(packet)
                     end.see_other(packet)
+            shortfall = end.shortfall(bool(self.jumps), holes.end_byte, holes.ends_damaged)
         except UnreadableError as error:
-            self.faults.cut_short = str(error)
+            shortfall = Shortfall(str(error))
         # where recordings were joined, the counters of a transport stream break too
         joins = [float(jump.at_s - self.info.begins_s) for jump in self.jumps]
         self.faults.corrupt_s = [at for at in self.faults.corrupt_s if all(abs(at - join) > 1 for join in joins)]
-        if not self.faults.cut_short:
-            self.faults.cut_short = end.shortfall(jumped=bool(self.jumps))
-            if not self.faults.cut_short and (unread := end.count_unread()):
-                self.faults.changes.append(f"{number_of('frame', unread)} that the index lists could not be read")
-            if end.stays_until_s and not self.faults.cut_short:
-                self.stays_until = round(min(end.stays_until_s, self.end_s or math.inf) / self.info.time_base)
+        if shortfall and (self.end_s is None or end.video_s < self.end_s):
+            self.faults.cut_short = shortfall.reason
+            if shortfall.promised_s is not None:
+                self.faults.unread_s = self.measure_selected(float(end.video_s), float(shortfall.promised_s))
+        elif end.stays_until_s:
+            self.stays_until = round(min(end.stays_until_s, self.end_s or math.inf) / self.info.time_base)
+
+    def is_selected(self, time_s: Fraction) -> bool:
+        return (self.start_s or -math.inf) <= time_s < (self.end_s or math.inf)
+
+    def measure_selected(self, begin_s: float, end_s: float) -> float:
+        """Return how many seconds between two times lie in the selected range."""
+        seconds = min(end_s, self.end_s or math.inf) - max(begin_s, self.start_s or -math.inf)
+        return max(0.0, round(float(seconds), 6))
+
+    def note_lost_frame(self, pts: int) -> None:
+        time_s = float(pts * self.info.time_base)
+        self.faults.lost_s = round(self.faults.lost_s + self.measure_selected(time_s, time_s + self.frame_s), 6)
+
+    def note_hole(self, begin_s: float, end_s: float) -> None:
+        if seconds := self.measure_selected(begin_s, end_s):
+            self.faults.lost_s = round(self.faults.lost_s + seconds, 6)
+            self.note_corrupt(round(begin_s / self.info.time_base))
 
     def note_corrupt(self, stamp: int | None) -> None:
         """Note when the demuxer or the decoder lacks data, as after lost packets of a broadcast; once a second."""
-        if stamp is None or stamp * self.info.time_base < (self.start_s or -math.inf):
+        if stamp is None or not self.is_selected(stamp * self.info.time_base):
             return
         at_s, known = float(self.info.since_start(stamp)), self.faults.corrupt_s
         if not known or at_s - known[-1] > 1:

@@ -80,7 +80,8 @@ def test_frames_before_the_first_that_decodes_are_counted(tmp_path, suffix):
     source = write_video(tmp_path / "in.mkv", STEADY, options={"g": "40", "bf": "0", "sc_threshold": "0"})
     late = remux(source, tmp_path / f"late{suffix}", lambda number, p: bytes(p) if number > 24 else None)
     result = copy(late, tmp_path / "out.mkv")
-    assert result.frames == 60 and len(result.faults.lost) == 15 and not result.complete
+    assert result.frames == 60 and len(result.faults.lost) == 15
+    assert result.complete and result.faults.is_partial and not result.faults.lost_s
     assert "15 frames at" in str(result.faults)
 
 

@@ -1,0 +1,221 @@
+"""The seconds of video that a damaged source has lost, in every container and every kind of job."""
+
+import io
+import json
+from dataclasses import asdict
+from fractions import Fraction
+from functools import cache
+from types import SimpleNamespace
+
+import numpy as np
+import pytest
+from PIL import Image
+
+from osediff_video import Encoding, VideoOptions, api
+from osediff_video.files.suffixes import PIPE
+from osediff_video.planning.order import Order
+from osediff_video.run.processes import pool
+from osediff_video.sources.open import open_source
+from osediff_video.types import Faults
+from osediff_video.workflow.cluster.assemble import assemble_job
+from osediff_video.workflow.cluster.planning import plan_job
+from osediff_video.workflow.cluster.segment_range import make_range
+from tests.osediff_video.job.test_coverage import skipping
+from tests.osediff_video.job.test_job import stopped_copy
+from tests.support.media_files import copy, sample_image, write_video
+from tests.support.plain_resize import PlainResize
+
+LOSSLESS = Encoding("ffv1")
+NOISE = list(np.random.default_rng(0).integers(0, 255, (10, 48, 64, 3), np.uint8))
+CODECS = {
+    ".mkv": "libx264",
+    ".mp4": "libx264",
+    ".mov": "libx264",
+    ".ts": "libx264",
+    ".avi": "mpeg4",
+    ".mpg": "mpeg2video",
+    ".webm": "libvpx",
+}
+UNITS = {".ts": 188, ".mpg": 2048}
+SETTINGS = {
+    "libx264": {"preset": "veryfast", "crf": "10"},
+    "libvpx": {"deadline": "realtime", "b": "2M"},
+    "mpeg4": {"b": "2M"},
+    "mpeg2video": {"b": "2M", "bf": "2"},
+}
+
+
+@pytest.fixture(scope="module")
+def encode(tmp_path_factory):
+    """Return a function that gives the bytes of a video whose frames have these numbers, at 25 fps."""
+
+    @cache
+    def encoded(suffix, numbers=range(500)):
+        codec = CODECS[suffix]
+        path = write_video(
+            tmp_path_factory.mktemp("whole") / f"in{suffix}",
+            list(numbers),
+            time_base=Fraction(1, 25),
+            last_duration=1,
+            codec=codec,
+            images=[NOISE[number % len(NOISE)] for number in numbers],
+            options={"g": "10", **SETTINGS[codec]},
+        )
+        return path.read_bytes()
+
+    return encoded
+
+
+def damage(data, suffix, kind, begin=0.3, end=0.6):
+    unit = UNITS.get(suffix, 1)
+    first, last = (int(len(data) * share) // unit * unit for share in (begin, end))
+    return data[:first] + bytes(last - first if kind == "zeroed" else 0) + data[last:]
+
+
+def read_faults(path, data=None, **options):
+    """Return the faults of a source, and the number of its frames that are not repeated."""
+    if data is not None:
+        path.write_bytes(data)
+    source, _ = open_source(path, VideoOptions(deinterlace="off", **options))
+    count = sum(1 for _ in source.frames())
+    return source.faults, count - len(source.faults.repeated)
+
+
+@pytest.mark.parametrize(
+    ("faults", "is_partial", "is_serious", "is_complete"),
+    [
+        (Faults(), False, False, True),
+        (Faults(concealed=90, corrupt_s=[1.0], moved=2, joined=[5]), False, False, True),
+        (Faults(lost=list(range(50))), True, False, True),
+        (Faults(lost_s=0.96), True, False, True),
+        (Faults(lost_s=1.0), True, True, False),
+        (Faults(cut_short="stops", unread_s=0.5), True, False, False),
+        (Faults(cut_short="stops", unread_s=0.5, lost_s=0.5), True, True, False),
+        (Faults(cut_short="stops"), True, True, False),
+        (Faults(cut_short="stops", unread_s=0.5) + Faults(cut_short="stops"), True, True, False),
+    ],
+)
+def test_a_second_or_an_unknown_amount_is_serious(faults, is_partial, is_serious, is_complete):
+    assert (faults.is_partial, faults.is_serious, faults.is_complete) == (is_partial, is_serious, is_complete)
+    assert Faults(**json.loads(json.dumps(asdict(faults)))) == faults
+
+
+@pytest.mark.parametrize(
+    ("suffix", "kind"),
+    [(suffix, "zeroed") for suffix in CODECS]
+    + [(suffix, "cut") for suffix in (".mkv", ".ts", ".avi", ".mpg", ".webm")],
+)
+def test_a_hole_is_measured(encode, tmp_path, suffix, kind):
+    faults, count = read_faults(tmp_path / f"in{suffix}", damage(encode(suffix), suffix, kind))
+    assert 250 < count < 400 and faults.is_serious
+    assert faults.total_lost_s == pytest.approx((500 - count) / 25, abs=0.13)
+    assert f"{faults.total_lost_s:g} s of video are lost" in str(faults)
+
+
+def test_a_long_hole_in_a_transport_stream_is_no_jump_of_the_clock(encode, tmp_path):
+    faults, count = read_faults(tmp_path / "in.ts", damage(encode(".ts"), ".ts", "zeroed", 0.15, 0.85))
+    assert faults.total_lost_s == pytest.approx((500 - count) / 25, abs=0.2)
+
+
+def test_a_damaged_first_key_frame_is_a_loss(encode, tmp_path):
+    faults, count = read_faults(tmp_path / "in.mp4", damage(encode(".mp4"), ".mp4", "zeroed", 0.001, 0.1))
+    assert faults.is_serious and faults.total_lost_s == pytest.approx((500 - count) / 25, abs=0.13)
+
+
+@pytest.mark.parametrize("suffix", [".mkv", ".webm", ".avi", ".ts", ".mpg"])
+@pytest.mark.parametrize("kind", ["cut", "zeroed"])
+def test_a_lost_end_is_measured_where_the_file_states_its_length(encode, tmp_path, suffix, kind):
+    data = encode(suffix)
+    half = len(data) // 2 | 1
+    faults, count = read_faults(tmp_path / f"in{suffix}", data[:half] + bytes(len(data) - half) * (kind == "zeroed"))
+    assert faults.is_serious and faults.cut_short
+    assert faults.total_lost_s == (None if suffix in UNITS else pytest.approx((500 - count) / 25, abs=0.2))
+
+
+@pytest.mark.parametrize("suffix", [".gif", ".apng"])
+def test_a_damaged_animation_has_lost_an_unknown_amount(tmp_path, suffix):
+    path = tmp_path / f"in{suffix}"
+    first, *others = map(Image.fromarray, NOISE * 10)
+    first.save(path, save_all=True, append_images=others, duration=100)
+    data = path.read_bytes()
+    assert not read_faults(path)[0] and not read_faults(path, data + b"\n")[0]
+    assert read_faults(path, data[: len(data) // 2])[0].is_serious
+    assert read_faults(path, damage(data, suffix, "zeroed"))[0].is_serious
+
+
+@pytest.mark.parametrize("suffix", [".mkv", ".ts"])
+def test_a_pipe_has_the_same_loss(encode, tmp_path, monkeypatch, suffix):
+    for data in (encode(suffix), damage(encode(suffix), suffix, "cut"), encode(suffix)[:400_001]):
+        monkeypatch.setattr("sys.stdin", SimpleNamespace(buffer=io.BytesIO(data)))
+        assert read_faults(PIPE)[0].total_lost_s == read_faults(tmp_path / f"in{suffix}", data)[0].total_lost_s
+
+
+@pytest.mark.parametrize("suffix", CODECS)
+def test_a_still_in_a_screen_recording_is_no_loss(encode, tmp_path, suffix):
+    numbers = (*range(30), *range(200, 230), 400, *range(410, 440))
+    assert not read_faults(tmp_path / f"in{suffix}", encode(suffix, numbers))[0]
+
+
+@pytest.mark.parametrize("start", [0, 200, 90_000])
+def test_joined_recordings_have_lost_nothing(encode, tmp_path, start):
+    data = encode(".ts", range(25, 75)) + encode(".ts", range(start, start + 50))
+    assert not read_faults(tmp_path / "in.ts", data)[0].is_partial
+
+
+@pytest.mark.parametrize("suffix", [".mkv", ".mp4", ".ts"])
+def test_only_the_selected_range_counts(encode, tmp_path, suffix):
+    path = tmp_path / f"in{suffix}"
+    path.write_bytes(damage(encode(suffix), suffix, "zeroed"))
+    assert not read_faults(path, end_s=Fraction(5))[0].is_partial
+    assert not read_faults(path, start_s=Fraction(16))[0].is_partial
+    faults, count = read_faults(path, start_s=Fraction(2), end_s=Fraction(8))
+    assert faults.total_lost_s == pytest.approx(6 - count / 25, abs=0.13)
+
+
+def test_a_lost_end_counts_up_to_the_selected_end(encode, tmp_path):
+    path = tmp_path / "in.mkv"
+    path.write_bytes(encode(".mkv")[: len(encode(".mkv")) // 2])
+    end_s = Fraction(read_faults(path)[1], 25)
+    assert not read_faults(path, end_s=end_s - Fraction(1, 5))[0]
+    assert read_faults(path, end_s=end_s + 2)[0].total_lost_s == pytest.approx(2, abs=0.2)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("suffix", [".mkv", ".mp4", ".ts", ".avi"])
+def test_every_kind_of_job_reports_the_same_loss(encode, tmp_path, monkeypatch, suffix):
+    source = tmp_path / f"in{suffix}"
+    expected, _ = read_faults(source, damage(encode(suffix), suffix, "zeroed", 0.25, 0.35))
+    options = VideoOptions(temporal="off", deinterlace="off")
+    stopped_copy(source, tmp_path / "resumed.mkv", 420, LOSSLESS, deinterlace="off")
+    resumed = copy(source, tmp_path / "resumed.mkv", LOSSLESS, deinterlace="off")
+    order = Order(source, tmp_path / "split.mkv", 1, LOSSLESS, options)
+    make_range(order, PlainResize(), range(plan_job(order, PlainResize()).segments))
+    split = assemble_job(order.target)
+    monkeypatch.setattr(pool, "count_processes", lambda *_: 2)
+    shared = api.upscale(source, tmp_path / "shared.mkv", model="none", scale=1, video=options, encoding=LOSSLESS)
+    assert resumed.resumed == 400 and expected.is_serious
+    for result in (resumed, split, shared):
+        assert result.verification.ok and result.faults.total_lost_s == expected.total_lost_s
+
+
+@pytest.mark.integration
+def test_a_resumed_image_sequence_counts_its_earlier_damage(tmp_path):
+    (tmp_path / "in").mkdir()
+    for number in range(30):
+        path = tmp_path / "in" / f"{number}.png"
+        Image.fromarray(sample_image(number)).save(path)
+        if 2 <= number < 7:
+            path.write_bytes(path.read_bytes()[:100])
+    options = {"fps": Fraction(2), "allow_damaged": True}
+    stopped_copy(tmp_path / "in", tmp_path / "out.mkv", 28, LOSSLESS, **options)
+    result = copy(tmp_path / "in", tmp_path / "out.mkv", LOSSLESS, **options)
+    assert result.resumed > 10 and result.faults.total_lost_s == 2.5
+
+
+@pytest.mark.integration
+def test_frames_that_a_damaged_source_never_gives_do_not_fail_the_verification(encode, tmp_path):
+    source = tmp_path / "in.mkv"
+    hole, _ = read_faults(source, damage(encode(".mkv"), ".mkv", "zeroed"))
+    with skipping([6]):
+        result = copy(source, tmp_path / "out.mkv", LOSSLESS, deinterlace="off")
+    assert result.verification.ok and result.faults.lost_s == pytest.approx(hole.lost_s + 0.2, abs=0.05)
