@@ -15,7 +15,7 @@ from image_core.storage.reading import RETRIED
 from osediff_video.files.suffixes import PIPE
 from osediff_video.images.record import describe
 from osediff_video.job.content import describe_source
-from osediff_video.job.coverage import Gap, describe_gaps, find_gaps, read_source_times
+from osediff_video.job.coverage import Gap, add_gaps, collect_faults, describe_gaps, find_gaps, read_source_times
 from osediff_video.job.ending import CompleteRecord, place_result
 from osediff_video.job.folder import Job
 from osediff_video.job.gaps import drop_gaps
@@ -63,9 +63,10 @@ def finish_job(plan: VideoPlan, job: Job, progress: PassProgress, complete: Comp
 
     progress: of the final encode, where there is one. Raises OutputError or MediaError; the work stays.
     """
-    faults, jumps = plan.source.faults, tuple(plan.source.jumps)
+    faults = job.first_pass.faults if job.first_pass else collect_faults(plan)
+    jumps = tuple(plan.source.jumps)
     if job.first_pass is not None:  # others may have read the source
-        faults, jumps = job.first_pass.faults, job.first_pass.jumps
+        jumps = job.first_pass.jumps
     job.check_sources()  # before its other streams are read, and once more when they are
     segments = job.segments
     stored = read_source_times(plan)
@@ -75,6 +76,7 @@ def finish_job(plan: VideoPlan, job: Job, progress: PassProgress, complete: Comp
             f"{plan.target}: {describe_gaps(plan, gaps)}, though the source holds them; the segments concerned were "
             "removed. Check the disk, then run the job again to compute them"
         )
+    faults, gaps = add_gaps(plan, faults, gaps)
     cut = cut_of(plan, segments)
     made = describe(job.manifest.settings["model"], plan.info.height, plan.height) if plan.options.record else None
     part = job.folder / f"result{plan.suffix}"
