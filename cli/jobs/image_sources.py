@@ -23,11 +23,9 @@ def expand(sources: tuple[str, ...], output: Path | None) -> list[tuple[Path, Pa
         path, note = Path(source), ""
         if path.is_dir():
             found = list(walk(path, output, enters_discs=True))
-            matches = [one.path for one in found if one.kind == "image" or is_gif(one)]
+            # the job of a file that cannot be read says why, and fails
+            matches = [one.path for one in found if one.kind in ("image", "failed") or is_gif(one)]
             note = left_out({one.path for one in found if not one.reason}.difference(matches))
-            for one in found:
-                if one.kind == "failed":
-                    say(f"note: left out: {one.path}: {one.reason}")
             if matches and note:
                 say(f"note: {path}: {len(matches)} to make; left out: {note}")
         elif path.exists() or not glob.has_magic(source):

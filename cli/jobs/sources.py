@@ -1,5 +1,6 @@
 """Turn what the user names into single jobs: a source and where its result goes."""
 
+import os
 from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
@@ -75,7 +76,7 @@ def note_album(source: Path) -> None:
 
     from osediff_video.sources.albums import is_album
 
-    if is_album(source):
+    if os.access(source, os.R_OK) and is_album(source):  # the job reports a folder that cannot be read
         say(f"warning: {source}: looks like an album, but is read as the frames of one video; {FOR_PHOTOS}")
 
 
@@ -183,17 +184,18 @@ def is_video_folder(source: Path, options: VideoOptions) -> bool:
 
 
 def sources_below(folder: Path, root: Path) -> list[Path]:
-    """Return every video and every folder of frames below `folder`, and say what is left out.
+    """Return every video and every folder of frames below `folder`, then what cannot be read; say what is left out.
 
     root: of the results, which are no sources. Raises UsageError where there is nothing to do.
     """
     by_folder: dict[Path, list[Found]] = {}
     discs: list[Path] = []
+    failed: list[Path] = []  # their jobs say why, and fail
     for one in walk(folder, root):
         if one.kind == "disc":
             discs.append(one.path)
         elif one.kind == "failed":
-            say(f"note: left out: {one.path}: {one.reason}")
+            failed.append(one.path)
         elif one.kind != "skipped":
             by_folder.setdefault(one.path.parent, []).append(one)
     found: list[Path] = []
@@ -211,13 +213,13 @@ def sources_below(folder: Path, root: Path) -> list[Path]:
     if discs and not found:
         refuse_disc(discs[-1])
     note = left_out(others)
-    if not found:
+    if not (found or failed):
         raise click.UsageError(f"{folder}: holds neither images nor videos{note and f', but {note}'}")
     if note:
         say(f"note: {folder}: {len(found)} to make; left out: {note}")
     if any(map(is_photo, others)):
         say(f"hint: {FOR_PHOTOS}")
-    return sorted(found)
+    return sorted(found) + failed
 
 
 def video_target(

@@ -5,6 +5,7 @@ from fractions import Fraction
 
 import av
 import pytest
+from PIL import Image
 
 from osediff_video.job import finalize
 from osediff_video.media.probe import probe
@@ -12,7 +13,7 @@ from osediff_video.media.stream_plan import plan_streams
 from osediff_video.media.verify import verify
 from osediff_video.media.writing.assemble import CONTAINERS
 from tests.cli.test_cli import run
-from tests.support.media_files import read, write_video
+from tests.support.media_files import read, sample_image, write_video
 from tests.support.plain_resize import PlainResize
 
 pytestmark = pytest.mark.integration
@@ -149,3 +150,24 @@ def test_verification_fails_for_an_altered_copied_packet(suffix, altered, whole,
 
 def test_a_wrong_command_is_2(whole):
     assert "no such option" in run("upscale", whole, "--nonsense", code=2).lower()
+
+
+@pytest.mark.parametrize("kind", ["dead link", "not media", "empty"])
+@pytest.mark.parametrize("command", ["image", "upscale", "watch", "probe"])
+def test_an_unreadable_file_fails_its_batch_and_the_others_are_made(command, kind, whole, tmp_path):
+    folder = tmp_path / "in"
+    folder.mkdir()
+    good = folder / ("good.png" if command == "image" else "good.mkv")
+    if command == "image":
+        Image.fromarray(sample_image(0)).save(good)
+    else:
+        good.write_bytes(whole.read_bytes())
+    bad = good.with_stem("bad")
+    if kind == "dead link":
+        bad.symlink_to("gone")
+    else:
+        bad.write_text("" if kind == "empty" else "words")
+    once = ["--once", "--settle", 0.1] if command == "watch" else []
+    output = run(command, folder, "-o", tmp_path / "out", "--scale", 1, *once, code=1)
+    assert bad.name in output and "good" in output
+    assert command == "probe" or (tmp_path / "out" / f"good_x1{good.suffix}").is_file()

@@ -39,7 +39,7 @@ def complete_files(
 
     settle_s: seconds for which size and time of change must stay as they are.
     output: folder of results, which are not upscaled again.
-    once: end when all that is there was handed on.
+    once: end when all that is there was handed on, last what is empty or cannot be read, so that its job fails.
     sleep: what waits between two looks.
     """
     handed: dict[Path, Stamp] = {}
@@ -58,6 +58,7 @@ def complete_files(
                 del settling[path]
                 yield path
         if once and not settling:
+            yield from (one.path for one in walk(folder, output, enters_discs=True) if is_unreadable(one))
             return
         sleep(min(POLL_S, settle_s))
 
@@ -76,6 +77,11 @@ def is_watched(found: Found) -> bool:
     if found.kind == "image":
         return suffix not in PARTIAL
     return found.kind == "video" and suffix in (*VIDEOS, *MORE_VIDEOS, ".mod")
+
+
+def is_unreadable(found: Found) -> bool:
+    is_empty = is_watched(found) and stamp_of(found.path) is None and not is_written_to(found.path)
+    return is_empty or found.kind == "failed"
 
 
 def stamp_of(path: Path) -> Stamp | None:

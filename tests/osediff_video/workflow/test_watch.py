@@ -53,7 +53,7 @@ def test_files_are_handed_on_once_they_no_longer_change(tmp_path):
     for path in complete_files(tmp_path, SETTLE_S, once=True):
         seen[path.name] = path.read_bytes()
     writer.join()
-    assert seen == {"a.mp4": b"whole", "b.png": b"whole", "slow.mkv": b"some" * 8}
+    assert seen == {"a.mp4": b"whole", "b.png": b"whole", "slow.mkv": b"some" * 8, "empty.mp4": b""}
 
 
 def test_folders_within_are_watched_but_for_results_and_unfinished_work(tmp_path):
