@@ -34,7 +34,7 @@ EXAMPLES = {
 BRIEF_HELP = frozenset({
     "--output", "--dry-run", "--overwrite", "--model", "--size", "--restore-color", "--faces", "--help", "--help-all",
 })  # fmt: skip
-OWN_OR_ABSENT = ("size", "audio", "keep_date", "fps", "shots", "allow_damaged")
+OWN_OR_ABSENT = ("size", "audio", "keep_date", "fps", "shots")
 
 
 @command(examples=EXAMPLES, common=BRIEF_HELP)

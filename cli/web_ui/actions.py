@@ -250,6 +250,7 @@ class Actions:
             "pause": self.queue.pause,
             "resume": self.queue.resume,
             "restart": self.queue.restart,
+            "accept": self.queue.accept_damage,
             "remove": self.queue.remove,
             "next": self.queue.run_next,
         }
@@ -259,8 +260,8 @@ class Actions:
             reveal(Path(self.finished(number).request.target))
 
     def finished(self, number: int) -> Entry:
-        """Return a finished job. Raises OutputError if it or its result is gone."""
-        entry = next((one for one in self.queue.listed() if one.number == number and one.state == "done"), None)
+        """Return a job that has a result. Raises OutputError if it or its result is gone."""
+        entry = next((one for one in self.queue.listed() if one.number == number and one.has_result), None)
         if entry is None or not Path(entry.request.target).exists():
             raise OutputError(f"{entry.request.target if entry else 'this result'}: was moved or deleted")
         return entry

@@ -29,7 +29,7 @@ class Entry:
     rank: its place in the queue after a reordering; None is its number.
     total: frames of the whole result, once it has run.
     origin: name of the earlier release's queue that it was taken from.
-    has_other_job: as in `Outcome`.
+    has_other_job, has_damaged_source: as in `Outcome`.
     """
 
     number: int
@@ -47,6 +47,7 @@ class Entry:
     total: int | None = None
     origin: str = ""
     has_other_job: bool = False
+    has_damaged_source: bool = False
 
     @property
     def place(self) -> float:
@@ -56,6 +57,11 @@ class Entry:
     def is_damaged(self) -> bool:
         """Return whether this stands for a file of the queue that cannot be read."""
         return not self.request.source
+
+    @property
+    def has_result(self) -> bool:
+        """Return whether the job has made a result, if only of what could be read."""
+        return self.state == "done" or self.has_damaged_source
 
     @property
     def kept_share(self) -> float:
@@ -132,6 +138,7 @@ def parse_entry(number: int, values: dict[str, Any]) -> tuple[Entry, list[str]]:
         total=None if total is None else int(total),
         origin=str(values["origin"]),
         has_other_job=bool(values["has_other_job"]),
+        has_damaged_source=bool(values["has_damaged_source"]),
     )
     return entry, unknown
 

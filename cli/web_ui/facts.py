@@ -176,8 +176,10 @@ def entry_facts(
     is_local: the browser runs on this machine. is_next: none waits before it. missing: the folder that it waits for.
     """
     target = Path(entry.request.target)
-    of_result = ["compare", "download"] * target.is_file() + ["reveal"] * is_local if entry.state == "done" else []
+    of_result = ["compare", "download"] * target.is_file() + ["reveal"] * is_local if entry.has_result else []
     of_failure = ["log"] if entry.is_damaged else ["resume", *["restart"] * entry.has_other_job, "log"]
+    if entry.has_damaged_source:
+        of_failure = [*of_result, "accept", *of_failure]
     actions = {"done": [*of_result, "log"], "failed": of_failure, "paused": ["resume"]}.get(entry.state)
     has_failed = entry.state == "failed" and not entry.is_damaged
     return {

@@ -7,6 +7,7 @@ LABELS = {
     "pix_fmt": "Colour depth", "strict": "Stop on any loss", "keep_date": "Keep file date",
     "detail_every": "Detail refresh", "deflicker": "Steady brightness", "despot": "Remove dirt",
     "stabilize": "Steady camera", "restore_color": "Restore colour", "chroma_shift": "Align colour",
+    "allow_damaged": "Accept damage",
 }  # fmt: skip
 
 HELP = {
@@ -30,6 +31,7 @@ HELP = {
     "deinterlace": "Removes the comb pattern of tapes, DVDs and TV recordings. Auto detects what is needed.",
     "deinterlacer": "What fills the missing lines. The network gives smoother edges, bwdif is faster.",
     "grain": "Adds fine grain, which hides waxy skin and foliage.",
+    "allow_damaged": "Counts a video as finished even if a second or more of it cannot be read.",
     "codec": "How the video is compressed. Auto is H.264, which plays everywhere, or HEVC for HDR and 10-bit video.",
     "crf": "Further right is a better picture and a larger file.",
     "bitrate": "Sets the file size instead of the quality: 8 Mbit/s is 3.6 GB an hour.",

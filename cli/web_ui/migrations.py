@@ -4,7 +4,15 @@ from typing import Any
 
 from osediff_video.migrations.model_names import migrate_model_name
 
-ADDED_TO_ENTRIES = {"summary": "", "span_s": (), "rank": None, "total": None, "origin": "", "has_other_job": False}
+ADDED_TO_ENTRIES = {
+    "summary": "",
+    "span_s": (),
+    "rank": None,
+    "total": None,
+    "origin": "",
+    "has_other_job": False,
+    "has_damaged_source": False,
+}
 
 
 def migrate_entry(values: dict[str, Any]) -> dict[str, Any]:

@@ -128,7 +128,7 @@ class Queue:
             with suppress(MediaError):
                 entry.stamp = stamp_of(Path(entry.request.source)) if not entry.frames else entry.stamp
             entry.state, entry.lines, entry.summary = "waiting", (), ""
-            entry.has_other_job = False
+            entry.has_other_job = entry.has_damaged_source = False
             self._save(entry)
             self.changed.notify_all()
 
@@ -139,6 +139,15 @@ class Queue:
             if entry is not None and entry.has_other_job:
                 discard_unfinished(Path(entry.request.target))
                 entry.frames = None
+                self.resume(number)
+
+    def accept_damage(self, number: int) -> None:
+        """Queue a request that failed for a damaged source again, with `allow_damaged`."""
+        with self.changed:
+            entry = self.entries.get(number)
+            if entry is not None and entry.has_damaged_source:
+                options = entry.request.options | {"allow_damaged": True}
+                entry.request = replace(entry.request, options=options, chosen=[*entry.request.chosen, "allow_damaged"])
                 self.resume(number)
 
     def run_next(self, number: int) -> None:
@@ -247,6 +256,7 @@ class Queue:
         else:
             entry.summary, entry.span_s = outcome.summary, outcome.span_s
             entry.has_other_job = outcome.has_other_job
+            entry.has_damaged_source = outcome.has_damaged_source
             if outcome.target:
                 entry.request = replace(entry.request, target=str(outcome.target))
             if outcome.ok:
@@ -282,6 +292,7 @@ class Queue:
         with self.changed:
             self.running, entry.progress = None, None
             removed = self.entries.get(entry.number) is not entry
+            entry.has_damaged_source &= state == "failed"
             if entry.state == "running" or state != "waiting":  # it can end before it hears that it should pause
                 entry.state, entry.lines, entry.ok = state, lines, ok
             entry.frames = None if removed else frames_of(entry.request)

@@ -41,6 +41,7 @@ class Outcome:
     span_s: time of its first frame in the source, and its length.
     target: where the result is, if an earlier one was renamed.
     has_other_job: other unfinished work of the result is in the way.
+    has_damaged_source: it failed only because video is lost; the result holds what could be read.
     """
 
     ok: bool
@@ -49,6 +50,7 @@ class Outcome:
     span_s: tuple[float, ...] = ()
     target: Path | None = None
     has_other_job: bool = False
+    has_damaged_source: bool = False
 
 
 Work = Callable[[Request, Callable[[Progress], None]], Outcome]

@@ -136,9 +136,9 @@ class VideoOptions:
         group=OUTPUT, commands=(*WRITE_FILES, "probe"), recorded=False,
     )
     allow_damaged: bool = option(
-        False, help="Exit with 0 even if the input is truncated. In an image sequence, replace an unreadable frame "
-        "with the previous one, as is always done in a video.",
-        group=READING, rare=True, web=False, in_presets=False, recorded=False,
+        False, help="Accept a source that has lost a second or more of video, which otherwise fails. In an image "
+        "sequence, replace an unreadable frame with the previous one, as is always done in a video.",
+        group=READING, rare=True, in_presets=False, recorded=False,
     )
     fuse: bool | None = option(
         None, help="Multi-frame super-resolution: the restoration network also reads neighbouring frames. With "

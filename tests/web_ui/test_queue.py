@@ -254,3 +254,22 @@ def test_work_waits_while_a_preview_has_the_machine(tmp_path, request_of):
             time.sleep(0.2)
             assert len(frames) == seen < 49
         until(lambda: state(queue) == "done")
+
+
+def test_a_damaged_source_keeps_its_result_until_the_damage_is_accepted(tmp_path, request_of):
+    def work(request, _):
+        (tmp_path / "out.mkv").write_bytes(b"what could be read")
+        if request.video_options().allow_damaged and "allow_damaged" in request.chosen:
+            return Outcome(True, ())
+        return Outcome(False, ("5 s of video are lost",), has_damaged_source=True)
+
+    with Queue(tmp_path / "queue", work) as queue:
+        queue.add(request_of)
+        until(lambda: state(queue) == "failed")
+    with Queue(tmp_path / "queue", work) as queue:
+        actions = Actions(make_folders((tmp_path,), None, tmp_path / "uploads"), queue)
+        assert {"accept", "compare", "download"} <= set(actions.listed()[0]["actions"])
+        assert actions.finished(1).request == request_of
+        actions.act(1, "accept")
+        until(lambda: state(queue) == "done")
+        assert "accept" not in actions.listed()[0]["actions"]
