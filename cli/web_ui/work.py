@@ -129,10 +129,12 @@ def carry_out_restore(request: Request, log: Log) -> Outcome:
         item = restorer.finish(ended)
     else:
         item = restorer.run(item)
+    span_s = outcome.span_s or (float(request.start or 0), item.duration_s)
+    if item.is_damaged:
+        return Outcome(False, (item.summary, *log.lines), item.summary, span_s, item.target, has_damaged_source=True)
     if item.state not in (MADE_NOW, MADE_EARLIER):
         return Outcome(False, (item.summary, *log.lines), item.summary)
     lines = dict.fromkeys(filter(None, (item.summary, item.replaces, *outcome.lines, *item.notes)))
-    span_s = outcome.span_s or (float(request.start or 0), item.duration_s)
     return Outcome(True, tuple(lines), outcome.summary, span_s, item.target)
 
 
@@ -144,7 +146,7 @@ def describe_outcome(ended: osediff_video.Outcome, told: list[str]) -> Outcome:
     if ended.state not in (MADE_NOW, MADE_EARLIER):
         reason = ended.reason.removeprefix(f"{ended.task.source}: ") if ended.result else ended.reason
         reason += "; enter another file name" * ended.is_blocked
-        return Outcome(False, lines if ended.result else (reason,), reason)
+        return Outcome(False, lines if ended.result else (reason,), reason, has_damaged_source=ended.is_damaged)
     size = size_on_disk(ended.task.target)
     if ended.state == MADE_EARLIER:
         return Outcome(True, lines, f"{size}, finished earlier")

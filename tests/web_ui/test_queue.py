@@ -5,6 +5,7 @@ import threading
 import time
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 
 import pytest
 
@@ -273,3 +274,20 @@ def test_a_damaged_source_keeps_its_result_until_the_damage_is_accepted(tmp_path
         actions.act(1, "accept")
         until(lambda: state(queue) == "done")
         assert "accept" not in actions.listed()[0]["actions"]
+
+
+@pytest.mark.parametrize("restores", [False, True])
+def test_accepting_the_damage_of_a_real_job_computes_nothing_again(tmp_path, video, request_of, restores):
+    video.write_bytes(video.read_bytes()[: video.stat().st_size * 2 // 3])
+    request = replace(request_of, model="none")
+    if restores:
+        folder = tmp_path / "Restored"
+        request = replace(request, target=str(folder / "in.mp4"), restore_into=str(folder), chosen=["scale"])
+    with Queue(tmp_path / "queue", carry_out) as queue:
+        entry = queue.add(request)
+        until(lambda: state(queue) == "failed")
+        assert entry.has_damaged_source and "s of video are lost" in entry.summary
+        written = Path(entry.request.target).stat().st_mtime_ns
+        queue.accept_damage(1)
+        until(lambda: state(queue) == "done")
+        assert Path(entry.request.target).stat().st_mtime_ns == written
