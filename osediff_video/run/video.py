@@ -22,7 +22,6 @@ from osediff_video.job.encoder_pace import encoder_for_device
 from osediff_video.job.ending import CompleteRecord, confirm_result
 from osediff_video.job.finalize import count, finish_job
 from osediff_video.job.folder import Job
-from osediff_video.run.measured_estimate import SizeForecast
 from osediff_video.job.manifest import Manifest, build_manifest, has_result_settings
 from osediff_video.job.other_container import take_over
 from osediff_video.job.result_record import OTHER_RESULT, UNKNOWN_SETTINGS, ResultRecord

@@ -19,6 +19,7 @@ from osediff_video.job.image_result import begin_image_record, place_image
 from osediff_video.job.result_record import ResultRecord
 from osediff_video.job.stopwatch import Stopwatch
 from osediff_video.planning.output_format import output_size
+from osediff_video.planning.rough_size import estimate_image_bytes
 from osediff_video.sources.identity import stamp_of
 from osediff_video.types.progress import QUICK_IMAGE_S, Progress
 from osediff_video.workflow.batch.listener import Listener

@@ -12,12 +12,9 @@ from osediff_video.job.begin import plan_run
 from osediff_video.job.folder import unfinished_frames
 from osediff_video.job.manifest import build_manifest
 from osediff_video.job.result_record import ResultRecord
-from osediff_video.planning.rough_size import estimate_video_bytes
 from osediff_video.planning.plan import VideoPlan, deciding_factor, plan_opened
-from osediff_video.planning.room import check_file_size
-from osediff_video.planning.rough_size import estimate_video_bytes
-from osediff_video.planning.room import warn_of_room
-from osediff_video.planning.rough_size import estimate_sequence
+from osediff_video.planning.room import check_file_size, warn_of_room
+from osediff_video.planning.rough_size import estimate_sequence, estimate_video_bytes
 from osediff_video.run.video import Result, find_finished, run_video
 from osediff_video.stages.clips import describe_clips
 from osediff_video.types.progress import Progress

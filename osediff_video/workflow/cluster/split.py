@@ -54,7 +54,7 @@ def plan_job(
     room: bool = True,
     planned: Callable[[VideoPlan], None] = lambda _: None,
 ) -> Planned:
-    """Plan a video and record it in the job's folder, with what reading it once finds. Raises as `upscale_video`."""
+    """Plan a video and record it in the job's folder, with what reading it once finds. Raises as `run_video`."""
     order = as_begun(order)
     plan = plan_video(order, room=room)
     if PIPE in (plan.path, plan.target):
@@ -81,7 +81,7 @@ def make_range(
 ) -> SegmentRange:
     """Make those of `segments` that are missing. The job must have been planned by `plan_job` with the same settings.
 
-    mixed: what computes may differ from what planned it, and bits with it. Raises as `upscale_video`.
+    mixed: what computes may differ from what planned it, and bits with it. Raises as `run_video`.
     """
     plan = plan_video(as_begun(order), room=False)
     planned(plan)

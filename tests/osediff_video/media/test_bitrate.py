@@ -15,6 +15,7 @@ from osediff_video.media.writing.encoder_check import try_encoder
 from osediff_video.media.writing.room import check_room
 from osediff_video.media.writing.segment import Segment
 from osediff_video.planning.order import Order
+from osediff_video.run.measured_estimate import SizeForecast
 from osediff_video.workflow.cluster.assemble import assemble_job
 from osediff_video.workflow.cluster.split import plan_job
 from tests.osediff_video.media.test_delivery import still_scene

@@ -18,8 +18,7 @@ from osediff_video.run.processes import pool
 from osediff_video.sources.open import open_source
 from osediff_video.types import Faults
 from osediff_video.workflow.cluster.assemble import assemble_job
-from osediff_video.workflow.cluster.planning import plan_job
-from osediff_video.workflow.cluster.segment_range import make_range
+from osediff_video.workflow.cluster.split import make_range, plan_job
 from tests.osediff_video.job.test_coverage import skipping
 from tests.osediff_video.job.test_job import stopped_copy
 from tests.support.media_files import copy, sample_image, write_video

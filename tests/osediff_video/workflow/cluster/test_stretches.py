@@ -21,8 +21,7 @@ from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
 from osediff_video.stages.temporal.blend import Blend
 from osediff_video.workflow.cluster.assemble import assemble_job
-from osediff_video.workflow.cluster.split import plan_job
-from osediff_video.workflow.cluster.split import make_range
+from osediff_video.workflow.cluster.split import make_range, plan_job
 from tests.support.jobs import upscale_video
 from tests.support.media_files import packets, write_video
 from tests.support.plain_resize import PlainResize
