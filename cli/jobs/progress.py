@@ -147,11 +147,21 @@ class VideoPrinter(Listener):
     def show_outcome(self, outcome: Outcome) -> None:
         if outcome.result:
             self.print_result(outcome.result)
+            self.print_ending(outcome)
         for note in outcome.notes:
             self.print_note(f"{self.source}: {note}")
 
+    def print_ending(self, outcome: Outcome) -> None:
+        """Say what has become of an output that counts as failed."""
+        if outcome.is_damaged:
+            self.show_message(f"{self.source}: is damaged. What could be read is kept; --allow-damaged accepts it")
+        elif outcome.state == "failed" and not outcome.error:
+            self.show_message(f"{outcome.task.target}: not written, since the check failed; its segments are kept")
+
     def print_result(self, result: "Result") -> None:
         self.end()
+        if result.faults:
+            self.show_message(f"damage: {result.faults}")
         if result.already_finished:
             self.show_message(f"{result.target}: {result.frames} frames, finished by an earlier run; nothing to do")
             return
@@ -162,8 +172,6 @@ class VideoPrinter(Listener):
             self.show_message(str(result.in_time))
         for note in result.notes[len(self.reported) :]:
             self.print_note(note)
-        if result.faults:
-            self.show_message(f"damage: {result.faults}")
         if check := result.verification:
             self.show_message(Remark(str(check)) if check.ok else str(check))
         size = bytes_of(result.target)
@@ -281,6 +289,9 @@ class JsonVideoPrinter(VideoPrinter):
         facts = asdict(made)
         numbers = facts.pop("segments")
         self.event("segments", first=numbers[0], last=numbers[-1], **facts)
+
+    def print_ending(self, outcome: Outcome) -> None:
+        """Say nothing: the event `done` has the facts."""
 
     def print_failure(self, message: str) -> None:
         self.event("error", message=message)

@@ -168,7 +168,8 @@ def plan_request(
 ) -> tuple[RestoreItem, str]:
     """Return a file's plan even if it has a result, and what that is. Raises OutputError.
 
-    It is "finished", "other" for other settings, "taken" for a file that is not of this source, or "" for none.
+    It is "finished", "damaged" if it lacks video, "other" for other settings, "taken" for a file that is not of this
+    source, or "" for none.
     models: for an estimate. checked: the request's item, if `Restorer.check` has seen it already.
     """
     with arguments_checked():
@@ -179,6 +180,8 @@ def plan_request(
             earlier = "taken" if checked.state == "failed" else "other"
         elif checked.state == MADE_EARLIER:
             earlier = MADE_EARLIER
+        elif checked.is_damaged:
+            earlier = "damaged"
         restorer = create_restorer(request, models, redoes=bool(earlier))
         return restorer.plan(found, estimate=models is not None), earlier
 

@@ -25,15 +25,15 @@ NO_FOLDER_SYNC = (*NO_SYNC, errno.EBADF, errno.EACCES, errno.EPERM)
 
 
 @contextmanager
-def replacing(path: Path) -> Iterator[Path]:
+def replacing(path: Path, part: Path | None = None) -> Iterator[Path]:
     """Yield a new empty file beside `path` to write into, which takes the name `path` when the block ends well.
 
     It is on the disk before it takes the name, and gone when the block raises; what stood at `path` then stays. Its
     name cannot be guessed and it is created exclusively, so that a link planted in a shared folder is never followed;
     a link at `path` itself is replaced, not written through. An existing file's permissions are kept. The suffix is
-    that of `path`, for writers that go by it. Raises OSError.
+    that of `path`, for writers that go by it. part: another new name on the same disk. Raises OSError.
     """
-    part = path.with_name(f".osediff-{secrets.token_hex(8)}{path.suffix}")
+    part = part or path.with_name(f".osediff-{secrets.token_hex(8)}{path.suffix}")
     os.close(os.open(part, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o666))
     try:
         yield part

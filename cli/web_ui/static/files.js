@@ -4,7 +4,12 @@ import { $, Offline, api } from './common.js';
 import { pictureOf } from './timeline.js';
 
 const MOST_ESTIMATED_PHOTOS = 30;  // the total is scaled up from them
-const EARLIER = { finished: 'Restored', other: 'Restored with other settings', taken: 'Another file has the name of its result' };
+const EARLIER = {
+  finished: 'Restored',
+  damaged: 'Restored in part: the source is damaged',
+  other: 'Restored with other settings',
+  taken: 'Another file has the name of its result',
+};
 const rows = new Map();  // by file
 const findings = new WeakMap();  // by file: the server's answer, and what it was asked
 const inView = new Set();

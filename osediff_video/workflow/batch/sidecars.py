@@ -11,6 +11,7 @@ import numpy as np
 
 from image_core.errors import OutputError
 from image_core.storage.files import replacing
+from osediff_video.files.placing import name_part, remove_leftovers
 from osediff_video.images.geometry import read_geometry
 from osediff_video.media.probe import probe
 from osediff_video.metadata.xmp import in_any_encoding
@@ -162,7 +163,8 @@ def subtract_turn(stated: Orientation, applied: Orientation) -> int:
 
 def write_copy(path: Path, data: bytes, original: Path) -> None:
     """Write a file whole or not at all, with the date of its original."""
-    with replacing(path) as part:
+    remove_leftovers(path)
+    with replacing(path, name_part(path)) as part:
         part.write_bytes(data)
         status = original.stat()
         with suppress(OSError):  # some network drives refuse

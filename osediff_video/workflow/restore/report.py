@@ -10,6 +10,7 @@ from urllib.parse import quote
 from image_core.errors import OutputError
 from image_core.models.catalogue import advise_best
 from image_core.storage.files import replacing
+from osediff_video.files.placing import name_part
 from osediff_video.job.result_record import Restored, ResultRecord
 from osediff_video.job.result_store import REPORT_FOLDER, locate_part
 from osediff_video.options.model_labels import label_model
@@ -50,8 +51,9 @@ def write_page(output: Path, others: Sequence[RestoreItem]) -> Path | None:
     try:
         for name in ("style.css", "viewer.js"):
             (output / REPORT_FOLDER / name).write_bytes((STATIC / name).read_bytes())
+        part = name_part(output / REPORT_FOLDER / NAME)  # where a kill leaves it among no results
         # a name may not be valid UTF-8
-        with replacing(output / NAME) as part, part.open("w", encoding="utf-8", errors="replace") as file:
+        with replacing(output / NAME, part), part.open("w", encoding="utf-8", errors="replace") as file:
             file.write(head.format(title=escape(output.name), folder=REPORT_FOLDER, count=count, advice=advice))
             file.writelines(format_others(output, others))
             for record in records:
