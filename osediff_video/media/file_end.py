@@ -27,6 +27,9 @@ TRANSPORT_PACKETS = (188, 192, 204)
 GIF_END = re.compile(rb"\0(;.{0,256})?\Z", re.DOTALL)
 """The empty block that ends a frame, and the trailer. Some writers omit that, and others add a few bytes."""
 
+UNKNOWN_AVI_FRAMES = 1 << 30
+"""FFmpeg writes this count where it cannot seek back to the header."""
+
 GIF_BYTES_PER_PIXEL = 2
 SECTOR_BYTES = 2048
 INDEX_BYTES = 64
@@ -110,8 +113,8 @@ class FileEnd:
         """Return how much may follow the last packet of an intact file: an index, and a second of padding."""
         if self.container.format.name in ("matroska,webm", "yuv4mpegpipe"):  # nothing, if written as a stream
             return MOST_HEADER_BYTES
-        read_s = max(1, self.video_s - Fraction(self.container.start_time or 0, 1_000_000))
-        frames = max(read_s * frame_rate(self.stream), self.stream.frames)
+        read_s = max(Fraction(1), self.video_s - Fraction(self.container.start_time or 0, 1_000_000))
+        frames = max(int(read_s * frame_rate(self.stream)), self.stream.frames)
         return int(MOST_PADDING_BYTES + end_byte / read_s + INDEX_BYTES * frames)
 
     def compare_length(self, jumped: bool, has_rest: bool) -> Shortfall | None:
@@ -129,7 +132,7 @@ class FileEnd:
                 return Shortfall(f"the index lists {listed} frames, the file holds {self.count}", end_s)
             if self.stream.frames:
                 return None
-        if jumped:
+        if jumped or self.stream.frames == UNKNOWN_AVI_FRAMES:
             return None
         # Matroska counts from zero, others from the first time in the file
         from_zero = "matroska" in name

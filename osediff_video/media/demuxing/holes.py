@@ -33,7 +33,8 @@ class Holes:
         self.container_format = stream.container.format.name
         self.frame_s = frame_s
         self.report = report
-        self.damaged: list[float] = []  # where bytes were skipped, or the decoder failed
+        self.skipped: list[float] = []  # where bytes gave no packets
+        self.damaged: list[float] = []  # where the decoder failed
         self.flagged: list[float] = []  # where the demuxer lacks data, as it does between joined recordings too
         self.end_byte = 0
         self.first: tuple[float, int] | None = None  # time and position of the first video packet
@@ -49,7 +50,7 @@ class Holes:
             return
         limit = MOST_HEADER_BYTES if "matroska" in self.container_format else MOST_PADDING_BYTES
         if packet.pos - self.end_byte > limit and not self.is_padding((self.end_byte + packet.pos) // 2):
-            insort(self.damaged, self.latest_s)
+            insort(self.skipped, self.latest_s)
         self.end_byte = max(self.end_byte, packet.pos)  # laced packets share a position
         self.end_byte += packet.size + sum(data.data_size for data in packet.iter_sidedata())
 
@@ -75,7 +76,7 @@ class Holes:
         if self.video_byte is not None:
             if self.container_format == "avi" and (count := self.count_listed(self.video_byte, packet.pos)) > 1:
                 self.report(time_s, time_s + (count - 1) * self.frame_s)  # its times only count the packets read
-            elif leap_s > 0 and self.ends_damaged:
+            elif leap_s > 0 and self.is_near(time_s, time_s, self.skipped, self.flagged):
                 first_s, first_byte = self.first
                 usual_bytes = leap_s * (self.video_byte - first_byte) / max(time_s - first_s, self.frame_s)
                 if packet.pos - self.video_byte > max(usual_bytes / 4, MOST_PADDING_BYTES):  # a join skips none
@@ -99,14 +100,16 @@ class Holes:
         lists_frames = "mov" in self.container_format or self.container_format in ("avi", "gif", "apng")
         if lists_frames or time_s - begin_s < 0.75 * self.frame_s:
             return
-        if self.is_near(self.damaged, begin_s, time_s) or (self.is_near(self.flagged, begin_s, time_s) and not is_key):
+        flagged = [] if is_key else self.flagged  # another recording begins with a key frame
+        if self.is_near(begin_s, time_s, self.skipped, self.damaged, flagged):
             self.report(begin_s, time_s)
 
-    def is_near(self, signs: list[float], begin_s: float, end_s: float) -> bool:
+    def is_near(self, begin_s: float, end_s: float, *signs: list[float]) -> bool:
+        """Return whether any of the sorted lists has a time in or near a span."""
         margin_s = NEAR_FRAMES * self.frame_s
-        return bisect(signs, begin_s - margin_s) < bisect(signs, end_s + margin_s)
+        return any(bisect(times, begin_s - margin_s) < bisect(times, end_s + margin_s) for times in signs)
 
     @property
     def ends_damaged(self) -> bool:
         """Return whether one of the latest frames has a sign of damage."""
-        return any(self.is_near(signs, self.latest_s, self.latest_s) for signs in (self.damaged, self.flagged))
+        return self.is_near(self.latest_s, self.latest_s, self.damaged, self.flagged)

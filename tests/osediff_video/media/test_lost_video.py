@@ -155,6 +155,13 @@ def test_a_still_in_a_screen_recording_is_no_loss(encode, tmp_path, suffix):
     assert not read_faults(tmp_path / f"in{suffix}", encode(suffix, numbers))[0]
 
 
+def test_an_avi_that_was_written_to_a_pipe_has_lost_nothing(encode, tmp_path):
+    data = bytearray(encode(".avi"))
+    count_at = data.index(b"strh") + 40
+    data[count_at : count_at + 4] = (1 << 30).to_bytes(4, "little")
+    assert not read_faults(tmp_path / "in.avi", data)[0]
+
+
 @pytest.mark.parametrize("start", [0, 200, 90_000])
 def test_joined_recordings_have_lost_nothing(encode, tmp_path, start):
     data = encode(".ts", range(25, 75)) + encode(".ts", range(start, start + 50))
