@@ -124,7 +124,7 @@ def test_a_subtitle_that_could_not_be_copied_fails_the_file_until_it_is(monkeypa
 
     with monkeypatch.context() as patch:
         patch.setattr(Path, "write_bytes", write_half)
-        assert restore("Family", "out", model="none", settings={"scale": 1}).items[0].state == "failed"
+        assert restore("Family", "out", model="none", settings={"scale": 1.0}).items[0].state == "failed"
     assert not list(Path("out").glob("*.srt"))
     made = Path("out/a.mp4").stat().st_ino
     assert by_restore()

@@ -197,7 +197,7 @@ def verify_result(
         else segments
     )
     if plan.path != PIPE and isinstance(source, VideoSource) and not faults.moved:
-        is_whole = faults.is_complete and cut.end_s is None
+        is_whole = not faults.is_partial and cut.end_s is None
         differences += time_differences(source, stored, coarse, is_whole, plan.is_retimed)
     if plan.path != PIPE and check.ok and not faults:  # a damaged source need not decode the same way twice
         moved_s = check.shift_s - shift * track.time_base - track.earlier_s

@@ -6,7 +6,7 @@ from pathlib import Path
 import av
 
 from osediff_video.media.audio import BITS_A_CHANNEL
-from osediff_video.media.container import open_container, video_stream
+from osediff_video.media.container import UnreadableError, open_container, readable_packets, video_stream
 from osediff_video.media.stream_plan import StreamPlan
 
 MEASURED_S = 10
@@ -35,14 +35,14 @@ def measure_rate(path: Path, copied: Sequence[int]) -> float:
     size, duration_s = 0, 0.0
     with open_container(path) as container:
         try:
-            for packet in container.demux([container.streams[index] for index in copied]):
+            for packet in readable_packets(container, [container.streams[index] for index in copied]):
                 size += packet.size
                 duration_s += float((packet.duration or 0) * packet.time_base) / len(copied)
                 if duration_s > MEASURED_S:
                     break
             else:  # all of it was read, and may be shorter than the video
                 duration_s = max(duration_s, (container.duration or 0) / av.time_base)
-        except av.FFmpegError:
+        except UnreadableError:
             pass  # the job reports damage; what was read so far is enough for an estimate
     return size / duration_s if duration_s else 0.0
 

@@ -179,8 +179,8 @@ def readable_packets(container: InputContainer, streams: Sequence[Stream]) -> It
 
 def is_damage(error: Exception, container: InputContainer) -> bool:
     """Return whether an error of the demuxer lies in the data. Where a `Feed` sees every read, all do but a timeout."""
-    # an IndexError is PyAV's when a damaged file seems to begin a new stream
-    if isinstance(error, av.InvalidDataError | av.EOFError | IndexError):
+    # an IndexError is PyAV's when a damaged file seems to begin a new stream; MPEG-TS asks to try again after zeros
+    if isinstance(error, av.InvalidDataError | av.EOFError | av.error.BlockingIOError | IndexError):
         return True
     return container in FEEDS and container.format.name not in PLAYLISTS and not isinstance(error, av.error.ExitError)
 

@@ -115,6 +115,16 @@ def test_followed_hints_count_as_finished_and_other_options_are_named(family, mo
     assert "other options (--restore-color 0.5)" in invoke(*plain).stdout
 
 
+def test_another_model_keeps_the_corrections_that_were_accepted(family, monkeypatch):
+    monkeypatch.setattr("osediff_video.workflow.restore.earlier.suggest_look_options", lambda _: [FADED])
+    write_photo(family / "a.jpg")
+    restore(family, "out", model="none", settings={"restore_color": 1.0})
+    restore(family, "expected", model="fast", settings={"restore_color": 1.0})
+    (item,) = restore(family, "out", model="fast", overwrite=True).items
+    assert (item.state, item.followed, item.suggestions) == ("done", ("restore_color",), ())
+    assert Path("out/a.jpg").read_bytes() == Path("expected/a.jpg").read_bytes()
+
+
 def test_a_hint_for_a_video_counts_without_an_earlier_result_but_another_option_does_not(family):
     source = write_video(family / "tape.mkv", [0], size=(480, 720), codec="ffv1")
     plain = {"scale": 1.0, "crop": "64x48+0+0"}

@@ -98,7 +98,7 @@ def run_tasks(setup: Setup, ask: Callable[[object], Any]) -> None:
         ask(frames)
 
     def check_source() -> None:
-        if not plan.source.faults.is_complete:  # it may be whole for the others
+        if plan.source.faults.cut_short:  # it may be whole for the others
             raise MediaError("the source ends early")
 
     with model.scheduler.running(*plan.upscaled_size):
