@@ -3,6 +3,8 @@
 import json
 import os
 import shutil
+import subprocess
+import sys
 from pathlib import Path
 
 import numpy as np
@@ -11,9 +13,11 @@ from click.testing import CliRunner
 from PIL import Image
 
 from cli.main import cli
-from osediff_video import OutputError, Stage, find_sources, restore, upscale, upscale_image
+from osediff_video import OutputError, Stage, VideoOptions, find_sources, restore, upscale, upscale_image
+from osediff_video.migrations.results import recover_faults
 from osediff_video.planning import room
 from osediff_video.sources import identity
+from osediff_video.types import Faults
 from tests.support.front_ends import SOURCE, by_python, by_restore, by_upscale, by_watch
 from tests.support.media_files import read, read_times, write_video
 
@@ -100,6 +104,87 @@ def test_watch_replaces_the_result_of_a_copy_that_had_stalled():
     SOURCE.write_bytes(whole)
     assert by_watch()
     assert len(read_times(Path("out/a_x1.mkv"))) == FRAMES
+
+
+def write_noise(path, seed):
+    """Write raw video, so that all recordings have the same size and header."""
+    frames = np.random.default_rng(seed).integers(16, 235, (FRAMES, 24 * 32 * 3 // 2), np.uint8)
+    header = b"YUV4MPEG2 W32 H24 F25:1 Ip A1:1 C420jpeg\n"
+    path.write_bytes(header + b"".join(b"FRAME\n" + frame.tobytes() for frame in frames))
+    return path.read_bytes()
+
+
+def test_only_a_longer_copy_of_the_same_recording_replaces_a_partial_result():
+    source = Path("a.y4m")
+    other = write_noise(source, 1)
+    whole = write_noise(source, 0)
+
+    def make(data):
+        source.write_bytes(data)
+        return upscale(source, "a.mkv", model="none", scale=1).frames
+
+    kept = make(whole[: len(whole) * 3 // 4])
+    for data in (other, other[: len(whole) * 3 // 4], whole[: len(whole) // 2]):
+        with pytest.raises(OutputError, match="already exists"):
+            make(data)
+    assert kept == len(read_times(Path("a.mkv"))) < make(whole) == FRAMES
+
+
+def test_a_truncated_pipe_does_not_replace_a_whole_result():
+    words = [sys.executable, "-m", "osediff_video", "upscale", "-", "-o", "a.mkv", "--model", "none", "--scale", "1"]
+    whole = SOURCE.read_bytes()
+    subprocess.run(words, input=whole, check=True)
+    assert subprocess.run([*words, "--overwrite"], input=whole[: len(whole) // 3], check=False).returncode == 1
+    assert len(read_times(Path("a.mkv"))) == FRAMES
+
+
+def test_a_repaired_image_sequence_replaces_its_result():
+    Path("frames").mkdir()
+    for number, image in enumerate(np.random.default_rng(0).integers(0, 255, (8, 24, 32, 3), np.uint8)):
+        Image.fromarray(image).save(f"frames/{number}.png")
+    whole = Path("frames/3.png").read_bytes()
+    Path("frames/3.png").write_bytes(whole[:100])
+    video = VideoOptions(allow_damaged=True)
+    assert upscale("frames", "a.mkv", model="none", scale=1, video=video).faults
+    Path("frames/3.png").write_bytes(whole)
+    assert not upscale("frames", "a.mkv", model="none", scale=1, video=video).faults
+
+
+def test_assemble_ends_as_other_commands_do():
+    def run(*words):
+        return CliRunner().invoke(cli, words, catch_exceptions=False).exit_code
+
+    SOURCE.write_bytes(SOURCE.read_bytes()[: SOURCE.stat().st_size // 3])
+    job = str(SOURCE), "-o", "a.mkv", "--model", "none", "--scale", "1"
+    assert run("plan", *job) == run("upscale", *job, "--segments", "0-0") == 0
+    shutil.copytree("a.mkv.osediff", "kept")
+    assert run("assemble", "a.mkv") == run("assemble", "a.mkv") == 1
+    Path("kept").rename("a.mkv.osediff")  # as a kill after the rename leaves it
+    assert run("assemble", "a.mkv", "--allow-damaged") == 0
+    assert not Path("a.mkv.osediff").exists()
+
+
+def test_the_sidecar_of_a_foreign_file_moves_aside_with_it():
+    write_photo()
+    Path("out/b.png").write_bytes(b"a picture")
+    Path("out/b.png.json").write_text("theirs")
+    Path("Family/b.png.json").write_text("ours")
+    restore(PHOTO, "out", model="none", overwrite=True)
+    assert Path("out/b.png.json").read_text() == "ours"
+    assert Path("out/b (edited).png.json").read_text() == "theirs"
+
+
+@pytest.mark.parametrize(
+    ("damage", "is_damage"),
+    [
+        ("the clock starts again (1 time) and was continued", False),
+        ("2 damaged frames patched by the decoder", True),
+        ("data is missing or corrupt at 1.20 s: frames there are lost or damaged", True),
+        ("the video ends early: at 3.52 s of 8.00 s the file stops", True),
+    ],
+)
+def test_only_lost_data_counts_as_damage_in_a_note_of_an_earlier_release(damage, is_damage):
+    assert bool(Faults(**recover_faults([f"the source is damaged: {damage}"]))) == is_damage
 
 
 def test_a_repeat_names_the_damage_again():

@@ -154,7 +154,7 @@ class VideoPrinter(Listener):
     def print_ending(self, outcome: Outcome) -> None:
         """Say what has become of an output that counts as failed."""
         if outcome.is_damaged:
-            self.show_message(f"{self.source}: is damaged. What could be read is kept; --allow-damaged accepts it")
+            self.show_message(f"{self.source}: video is lost. What could be read is kept; --allow-damaged accepts it")
         elif outcome.state == "failed" and not outcome.error:
             self.show_message(f"{outcome.task.target}: not written, since the check failed; its segments are kept")
 

@@ -77,6 +77,9 @@ class RestorePrinter(Listener):
     def show_choice(self, item: "RestoreItem") -> None:
         if item.state != "planned":
             write(f"{item.name}: {describe_state(item)}")
+            for note in item.notes:
+                if item.state == MADE_EARLIER and note.startswith("the source is damaged"):
+                    write(f"    note: {note}")
             return
         write(f"{item.name}: {item.summary}")
         if item.replaces:

@@ -142,7 +142,7 @@ def describe_outcome(ended: osediff_video.Outcome, told: list[str]) -> Outcome:
     """Return what became of a task in words. told: its messages."""
     if isinstance(ended.error, OtherJobError):
         return Outcome(False, (ended.reason,), OTHER_JOB, has_other_job=True)
-    lines = outcome_of(ended.result, told).lines if ended.result else tuple(told)
+    lines = (*describe_result(ended.result), *told) if ended.result else tuple(told)
     if ended.state not in (MADE_NOW, MADE_EARLIER):
         reason = ended.reason.removeprefix(f"{ended.task.source}: ") if ended.result else ended.reason
         reason += "; enter another file name" * ended.is_blocked
@@ -176,12 +176,12 @@ def shortened(sentence: str) -> str:
     return " ".join(["model:", label_model(name), *backend])
 
 
-def outcome_of(result: Result, told: list[str]) -> Outcome:
-    """Return the outcome of a job in words."""
+def describe_result(result: Result) -> list[str]:
+    """Return the lines of the log about a result."""
     check = result.verification
     lines = ["finished by an earlier run" if result.already_finished else f"{result.frames} frames"]
     if not result.already_finished:
         lines[0] += f", {result.frames - result.resumed} of them made in {result.elapsed_s:.1f} s"
     lines += [str(check)] if check else []
     lines += [f"damage: {result.faults}"] if result.faults else []
-    return Outcome(result.complete and (check is None or check.ok), (*lines, *result.notes, *told))
+    return [*lines, *result.notes]

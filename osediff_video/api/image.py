@@ -107,7 +107,13 @@ def upscale_image(
     # not at the top: videos do not need these
     from osediff_video.images.restore import check_nothing_is_lost, check_size_fits, restore_file
     from osediff_video.job.ending import confirm_result
-    from osediff_video.job.image_result import begin_image_record, compare_image, hash_settings, place_image
+    from osediff_video.job.image_result import (
+        begin_image_record,
+        check_unchanged,
+        compare_image,
+        hash_settings,
+        place_image,
+    )
     from osediff_video.job.result_record import OTHER_RESULT
     from osediff_video.job.result_store import find_record
 
@@ -164,6 +170,7 @@ def upscale_image(
         if verdict != "outdated":
             raise TargetExistsError(f"{output}: {OTHER_RESULT}")
     result, notes = make_image_file(upscaler, file, origin, output, shape, as_published, record, stages)
+    check_unchanged(origin, new)
     notes += place_image(output, result, overwrite or earlier is not None, new)
     if report:
         for note in notes:

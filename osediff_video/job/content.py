@@ -2,7 +2,7 @@
 
 import hashlib
 import os
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -10,7 +10,10 @@ from image_core.storage.reading import open_input
 from osediff_video.sources.identity import SAMPLE_BYTES, compute_signature, files_of, hash_files, stamp_of
 
 SECOND_NS = 10**9
-HEAD_BYTES = 4096
+BLOCKS = 32
+BLOCK_BYTES = 4096
+FILLER = "-"
+"""Stands for a block of few different bytes, such as a hole or padding, which any two files may share."""
 
 
 @dataclass(frozen=True)
@@ -19,14 +22,14 @@ class Content:
 
     size: of all files. modified_ns: the date of the newest; None counts as unchanged.
     sample: hash of one block in the middle. signature: of several, as `compute_signature` returns it.
-    head: of the first bytes. sha256: of all bytes. stamp: as `stamp_of` returns it.
+    blocks: of evenly spaced blocks, each on its own. sha256: of all bytes. stamp: as `stamp_of` returns it.
     """
 
     size: int = 0
     modified_ns: int | None = 0
     sample: str = ""
     signature: str = ""
-    head: str = ""
+    blocks: str = ""
     sha256: str = ""
     stamp: str = ""
 
@@ -61,19 +64,14 @@ class Content:
         now = sample_content(files_of(paths))
         return replace(self, size=now.size, modified_ns=now.modified_ns, sample=now.sample)
 
-    def resembles(self, path: Path) -> bool:
-        """Return whether a file may be another copy of the same recording. Raises OSError."""
-        return path.is_file() and (self.size == path.stat().st_size or self.head == hash_head(path))
-
-    def is_start_of(self, path: Path) -> bool:
-        """Return whether a file has only grown since, as during a copy or a recording. Raises OSError."""
-        if not (self.sha256 and path.is_file() and 0 < self.size < path.stat().st_size):
-            return False
-        digest = hashlib.sha256()
-        with open_input(path) as file:
-            for start in range(0, self.size, SAMPLE_BYTES):
-                digest.update(file.read(min(SAMPLE_BYTES, self.size - start)))
-        return digest.hexdigest() == self.sha256
+    def measure_overlap(self, paths: Sequence[Path]) -> float:
+        """Return the share of the recorded blocks that files have; 0 if they are smaller. Raises OSError."""
+        files = files_of(paths)
+        if sample_content(files).size < self.size:
+            return 0.0
+        pairs = zip(self.blocks.split(), hash_blocks(files, self.size), strict=False)
+        are_equal = [recorded == now for recorded, now in pairs if recorded != FILLER]
+        return sum(are_equal) / max(1, len(are_equal))
 
 
 def sample_content(files: Sequence[Path]) -> Content:
@@ -90,17 +88,22 @@ def sample_content(files: Sequence[Path]) -> Content:
     return Content(size, modified_ns, sample)
 
 
-def hash_head(path: Path) -> str:
-    with open_input(path) as file:
-        return hashlib.sha256(file.read(HEAD_BYTES)).hexdigest()[:16]
+def hash_blocks(files: Sequence[Path], size: int) -> Iterator[str]:
+    """Yield hashes of blocks in the first `size` bytes of a file, or at the start of frames. Raises OSError."""
+    length = min(BLOCK_BYTES, size // BLOCKS)
+    for number in range(BLOCKS if files else 0):
+        with open_input(files[number * len(files) // BLOCKS]) as file:
+            file.seek(number * size // BLOCKS if len(files) == 1 else 0)
+            block = file.read(length)
+        yield hashlib.sha256(block).hexdigest()[:8] if len(set(block)) > 8 else FILLER
 
 
 def describe_source(paths: Sequence[Path], sha256: str) -> Content:
     """Return the content of sources whose hash is known. Raises MediaError or OSError."""
     files = files_of(paths)
-    head = hash_head(files[0]) if files else ""
     sampled = sample_content(files)
-    return replace(sampled, signature=compute_signature(paths), head=head, sha256=sha256, stamp=stamp_of(files))
+    blocks = " ".join(hash_blocks(files, sampled.size))
+    return replace(sampled, signature=compute_signature(paths), blocks=blocks, sha256=sha256, stamp=stamp_of(files))
 
 
 def describe_result(path: Path) -> Content:

@@ -14,12 +14,18 @@ from osediff_video.job.content import describe_result
 from osediff_video.job.folder import discard_unfinished
 from osediff_video.job.record import MANIFEST, read_record
 from osediff_video.job.result_record import ResultRecord
-from osediff_video.job.result_store import find_record, list_records, locate_name_mark, store_for_user, store_in_output
+from osediff_video.job.result_store import find_record, list_records, may_be_made_here, store_for_user, store_in_output
 from osediff_video.media.file_tags import find_made
 from osediff_video.sources.frame_headers import read_header
 from osediff_video.sources.identity import stamp_of
 
 Origin = Literal["empty", "result", "edited", "foreign"]
+
+KEPT = {
+    "result": "the earlier result, which may hold other video,",
+    "edited": "the edited result",
+    "foreign": "the earlier file, which is no known result,",
+}
 
 CompleteRecord = Callable[[ResultRecord, Path, Sequence[str]], ResultRecord]
 """Add to a record before it is stored. It also gets the result, under its temporary name, and the notes on it."""
@@ -37,7 +43,7 @@ def recognise(target: Path, exact: bool = True) -> Origin:
     if not has_provenance_tag(target):
         return "foreign"
     # editors keep the tag, and a result that was made here would have been found by its content
-    return "edited" if locate_name_mark(target).exists() else "result"
+    return "edited" if may_be_made_here(target) else "result"
 
 
 def has_provenance_tag(path: Path) -> bool:
@@ -81,25 +87,29 @@ def place_result(
 def make_way(target: Path, new: ResultRecord) -> list[str]:
     """Move a file aside unless a new result may replace it. Raises OSError, MediaError or OutputError."""
     origin = recognise(target)
-    if origin == "result" and new.faults.is_serious and is_whole_result(target, new):
-        raise OutputError(
-            f"{target}: is a whole result, and is not replaced by that of a damaged source ({new.faults}); repair the "
-            "source, or move that file away"
-        )
-    if origin in ("empty", "result"):
+    if origin == "empty":
         return []
+    if origin == "result":
+        old = find_record(target) or ResultRecord()
+        has_same_source = bool(new.source.size) and old.source.sha256 == new.source.sha256  # a pipe has no size
+        if new.faults.is_serious and not (old.faults.is_serious or has_same_source):
+            raise OutputError(
+                f"{target}: is a whole result, and is not replaced by that of a damaged source ({new.faults}); repair "
+                "the source, or move that file away"
+            )
+        if has_same_source or not may_hold_more(old, new):
+            return []
     try:
         kept = target.rename(name_edited(target))
     except OSError as error:
         raise OutputError(f"{target}: may hold edits, and cannot be moved aside ({error.strerror})") from error
-    what = "the edited result" if origin == "edited" else "the earlier file, which is no known result,"
-    return [f"{what} is kept as {kept.name}"]
+    return [f"{KEPT[origin]} is kept as {kept.name}"]
 
 
-def is_whole_result(target: Path, new: ResultRecord) -> bool:
-    """Return whether a result may hold video that a new one of a damaged source lacks."""
-    old = find_record(target)
-    return old is None or not (old.faults.is_serious or old.source.sha256 == new.source.sha256)
+def may_hold_more(old: ResultRecord, new: ResultRecord) -> bool:
+    """Return whether the result of another copy of a source may hold video that the new result lacks."""
+    may_be_other_recording = bool(old.faults) and not old.source.blocks and old.source.sample != new.source.sample
+    return may_be_other_recording or (new.faults.is_partial and new.frames < old.frames)
 
 
 def confirm_result(record: ResultRecord, sources: Sequence[Path], target: Path) -> None:
@@ -114,7 +124,13 @@ def confirm_result(record: ResultRecord, sources: Sequence[Path], target: Path) 
             store_in_output(confirmed, target)
         elif confirmed != record:
             store_for_user(confirmed, target, target)
-        remove_leftovers(target)
+    remove_remains(record, target)
+
+
+def remove_remains(record: ResultRecord, target: Path) -> None:
+    """Remove what a kill has left of a finished result's job, as far as that is possible."""
+    remove_leftovers(target)
+    with suppress(OSError, OseDiffError):
         if isinstance(record.settings, dict) and holds_job_of(job_folder(target), record):
             discard_unfinished(target)
 

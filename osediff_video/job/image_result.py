@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import cast
 
 from image_core.bundle import read_bundle
+from image_core.errors import ImageError
 from image_core.models.catalogue import EMBEDDED, find_model
 from image_core.models.identity import weights_digest
 from image_core.options.upscale import UpscaleOptions
@@ -19,7 +20,7 @@ from osediff_video.job.ending import CompleteRecord, place_result
 from osediff_video.job.result_record import ResultRecord, Verdict
 from osediff_video.migrations.weights import SHIPPED
 from osediff_video.planning.presets import read_preset
-from osediff_video.sources.identity import hash_files
+from osediff_video.sources.identity import hash_files, stamp_of
 
 
 def compare_image(record: ResultRecord, source: Path, settings: str, has_user_code: bool) -> Verdict:
@@ -30,6 +31,12 @@ def compare_image(record: ResultRecord, source: Path, settings: str, has_user_co
 def begin_image_record(source: Path) -> ResultRecord:
     """Return a record with the source as it is before it is read. Raises MediaError or OSError."""
     return ResultRecord(describe_source([source], hash_files([source])), source.name)
+
+
+def check_unchanged(source: Path, record: ResultRecord) -> None:
+    """Raise ImageError if a source is no longer as `begin_image_record` found it."""
+    if stamp_of([source]) != record.source.stamp:
+        raise ImageError(f"{source}: changed during the work; run the same command again when it is complete")
 
 
 def place_image(

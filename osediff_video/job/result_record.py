@@ -6,11 +6,13 @@ from pathlib import Path
 from typing import Any, Literal
 
 from osediff_video.job.content import Content
+from osediff_video.sources.identity import files_of
 from osediff_video.types import Faults
 
 Verdict = Literal["finished", "outdated", "other source", "other settings"]
 """What an unedited result is to a job. An outdated one is replaced without `overwrite`."""
 
+LEAST_OVERLAP = 0.4  # two recordings of one name, as on two DVDs, share at most their titles
 OTHER_RESULT = "already exists, made of another source or with other settings"
 UNKNOWN_SETTINGS = "an earlier release made it, and its settings cannot be compared; --overwrite makes it again"
 
@@ -67,12 +69,15 @@ class ResultRecord:
         # a repaired copy may have the size and the date of the damaged one
         return self.source.matches(sources, exact=bool(self.faults))
 
-    def is_of_partial_copy(self, source: Path) -> bool:
+    def is_of_partial_copy(self, sources: Sequence[Path]) -> bool:
         """Return whether it was made of a damaged or unfinished copy of a changed source. Raises OSError."""
-        if source.name != self.source_name:
+        if sources[0].name != self.source_name:
             return False
-        is_damaged = self.faults.is_partial or bool(self.faults.corrupt_s)
-        return (is_damaged and self.source.resembles(source)) or self.source.is_start_of(source)
+        has_grown = sum(path.stat().st_size for path in files_of(sources)) > self.source.size
+        if not (self.faults.is_partial or self.faults.corrupt_s or self.faults.concealed):
+            return has_grown and self.source.measure_overlap(sources) == 1
+        # without blocks nothing is known; `make_way` then keeps the result
+        return not self.source.blocks or self.source.measure_overlap(sources) >= LEAST_OVERLAP
 
     def compare(self, sources: Sequence[Path], has_settings: bool, has_user_code: bool = False) -> Verdict:
         """Return what the result is to a job. Raises MediaError or OSError.
@@ -80,7 +85,7 @@ class ResultRecord:
         has_settings: the job asks for what was recorded. has_user_code: it runs code that may have been edited since.
         """
         if not self.has_source(sources):
-            return "outdated" if self.is_of_partial_copy(sources[0]) else "other source"
+            return "outdated" if self.is_of_partial_copy(sources) else "other source"
         if has_user_code and (has_settings or self.has_user_code):
             return "outdated"
         return "finished" if has_settings or self.has_unknown_settings else "other settings"

@@ -24,7 +24,7 @@ from image_core.errors import MediaError
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.job.content import Content, sample_content
 from osediff_video.job.result_record import ResultRecord, parse_record
-from osediff_video.migrations.results import migrate_restore_record, migrate_user_records
+from osediff_video.migrations.results import has_user_records, migrate_restore_record, migrate_user_records
 from osediff_video.sources.identity import files_of
 
 REPORT_FOLDER = ".report"  # hidden, so that a TV's slide show leaves it out
@@ -54,6 +54,11 @@ def locate_by_content(content: Content) -> Path:
 def locate_name_mark(target: Path) -> Path:
     """Return an empty file that exists if a result of this name was made here, in whatever folder."""
     return locate_user_record(f"name {target.name}").with_suffix("")
+
+
+def may_be_made_here(target: Path) -> bool:
+    """Return whether this machine may have made a result of this name."""
+    return locate_name_mark(target).exists() or has_user_records(locate_state())
 
 
 def locate_part(output: Path, target: Path, part: str) -> Path:

@@ -5,7 +5,6 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
-from image_core.errors import ImageError
 from image_core.images import ImageArray, factor_between
 from image_core.options.upscale import Draws
 from image_core.reporting.activity import Activity, announce, doing, get_activity
@@ -15,12 +14,11 @@ from osediff_video.images import image_file
 from osediff_video.images.restore import check_nothing_is_lost, check_size_fits
 from osediff_video.job.awake import staying_awake
 from osediff_video.job.finalize import copy_date
-from osediff_video.job.image_result import begin_image_record, place_image
+from osediff_video.job.image_result import begin_image_record, check_unchanged, place_image
 from osediff_video.job.result_record import ResultRecord
 from osediff_video.job.stopwatch import Stopwatch
 from osediff_video.planning.output_format import output_size
 from osediff_video.planning.rough_size import estimate_image_bytes
-from osediff_video.sources.identity import stamp_of
 from osediff_video.types.progress import QUICK_IMAGE_S, Progress
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
@@ -79,8 +77,7 @@ class ImageWork:
         finally:
             model.progress = lambda _: None
         announce("writing the result")
-        if stamp_of([task.source]) != record.source.stamp:
-            raise ImageError(f"{task.source}: changed during the work; run the same command again when it is complete")
+        check_unchanged(task.source, record)
         size = result.image.shape[0], result.image.shape[1]
         record = replace(record, settings=hash_task(task, model), has_user_code=model.has_user_code)
         done = self._write(replace(planned, state=MADE_NOW, size=size, notes=tuple(notes)), result, record)

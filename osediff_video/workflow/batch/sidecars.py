@@ -12,6 +12,7 @@ import numpy as np
 from image_core.errors import OutputError
 from image_core.storage.files import replacing
 from osediff_video.files.placing import name_part, remove_leftovers
+from osediff_video.files.target import add_number
 from osediff_video.images.geometry import read_geometry
 from osediff_video.media.probe import probe
 from osediff_video.metadata.xmp import in_any_encoding
@@ -48,6 +49,7 @@ def copy_sidecars(source: Path, target: Path, is_video: bool, overwrite: bool = 
 
     overwrite: replace earlier copies, except those that were edited since.
     """
+    kept = target.with_stem(f"{target.stem} (edited)")
     for sidecar, name in find_sidecars(source, target, is_video).items():
         copy = target.with_name(name)
         if copy.exists() and (not overwrite or copy.samefile(sidecar) or is_newer(copy, sidecar)):
@@ -55,6 +57,8 @@ def copy_sidecars(source: Path, target: Path, is_video: bool, overwrite: bool = 
         data = sidecar.read_bytes()
         if sidecar.suffix.lower() == ".xmp":
             data = adapt_xmp(data, measure_change(source, target, is_video))
+        if copy.exists() and kept.exists() and copy.read_bytes() != data:  # it may belong to that file
+            copy.rename(add_number(copy.with_name(name.replace(target.stem, kept.stem, 1)), os.path.lexists))
         write_copy(copy, data, sidecar)
 
 

@@ -8,13 +8,15 @@ from pathlib import Path
 from image_core.errors import OutputError
 from osediff_video.files.suffixes import split_pattern
 from osediff_video.job.awake import staying_awake
-from osediff_video.job.begin import as_begun
+from osediff_video.job.begin import as_begun, find_earlier
+from osediff_video.job.ending import holds_job_of, remove_remains
 from osediff_video.job.finalize import count
 from osediff_video.job.first_pass import read_first_pass
 from osediff_video.job.folder import Job, job_folder
+from osediff_video.job.result_store import find_record
 from osediff_video.job.resume import with_job_encoder
 from osediff_video.planning.plan import plan_video
-from osediff_video.run.video import Result, job_result
+from osediff_video.run.video import Result, job_result, recall_result
 from osediff_video.types.progress import Progress
 
 
@@ -33,10 +35,17 @@ def assemble_job(
     target, _ = split_pattern(target)
     first_pass = read_first_pass(job_folder(target))
     if first_pass is None:
+        if finished := find_record(target):
+            remove_remains(finished, target)
+            return recall_result(target, finished)
         raise OutputError(
             f"{job_folder(target)}: holds no planned job; run osediff-video plan, and upscale with --segments, first"
         )
     order = replace(first_pass.order, source=source or first_pass.order.source, overwrite=overwrite)
+    earlier = find_earlier(order)
+    if earlier and holds_job_of(job_folder(target), earlier):  # a kill came after the rename
+        remove_remains(earlier, target)
+        return recall_result(target, earlier)
     plan = plan_video(as_begun(order))
     with staying_awake(), Job(plan.target, plan.sources, None) as job:
         assert job.first_pass is not None

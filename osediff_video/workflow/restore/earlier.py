@@ -54,9 +54,11 @@ class FolderRecords(Records):
         is_edited = record is not None and not record.result.matches([target])
         if record is None or (is_edited and find_record(target)):  # a kill came between a new record and its rename
             return self._judge_unrecorded(task)
-        verdict = record.compare([task.source], self._has_settings(record, task.item))
+        has_settings = self._has_settings(record, task.item)
+        verdict = record.compare([task.source], has_settings, has_settings and record.has_user_code)
         if verdict == "outdated" and not is_edited:
-            return Earlier(target, "planned", "was made from a damaged or incomplete copy")
+            cause = "with your own model" if record.has_user_code else "from a damaged or incomplete copy"
+            return Earlier(target, "planned", f"was made {cause}")
         if verdict in ("outdated", "other source"):
             return Earlier(target, "failed", "was made from another or a changed file", is_edited)
         if is_edited:
@@ -115,7 +117,7 @@ class FolderRecords(Records):
     def _read_earlier(self, task: Task) -> Restored | None:
         """Return what is recorded of the result that a task replaces, which may have been moved aside already."""
         record = read_restore_record(locate_part(self.output, task.target, RECORD))
-        if record is None or not (record.has_source([task.source]) or record.is_of_partial_copy(task.source)):
+        if record is None or not (record.has_source([task.source]) or record.is_of_partial_copy([task.source])):
             return None
         return record.restored
 
@@ -138,7 +140,7 @@ class FolderRecords(Records):
                 "which moves it aside"
             )
         record = None if task.is_image else find_record(target, [task.source])
-        if record and (record.has_source([task.source]) or record.is_of_partial_copy(task.source)):
+        if record and (record.has_source([task.source]) or record.is_of_partial_copy([task.source])):
             return Earlier(target, "skipped") if task.overwrite else None  # its job compares the settings
         return Earlier(target, "failed", "exists, but its record is missing or damaged", will_be_kept(target))
 
