@@ -111,7 +111,7 @@ def test_workers_run_the_compact_model_without_torch(tmp_path):
 from pathlib import Path
 from osediff_video import Encoding, UpscaleOptions, VideoOptions
 from osediff_video.workflow.cluster import batch, worker
-from osediff_video.options.specs import Order
+from osediff_video.planning.order import Order
 one = worker.Worker(worker.ModelChoice("auto", UpscaleOptions(), "cpu", "auto", cores=1, factor=2), {str(tmp_path)!r})
 assert "torch" not in one.load(None)
 video = worker.RemoteVideo(Order(Path({str(source)!r}), Path("out.mkv"), 4, Encoding(), VideoOptions(size="128x96")))

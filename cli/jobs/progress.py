@@ -16,8 +16,7 @@ from cli.printing import has_terminal, printable, show_progress
 from cli.units import clock, format_count
 from cli.verbosity import create_reporter
 from image_core.reporting.remarks import Remark, add_prefix
-from osediff_video.types.progress import QUICK_IMAGE_S
-from osediff_video.workflow.batch.listener import Listener
+from osediff_video.workflow.batch.listener import QUICK_IMAGE_S, Listener
 from osediff_video.workflow.batch.task import Outcome, Task
 
 if TYPE_CHECKING:

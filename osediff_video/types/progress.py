@@ -7,8 +7,6 @@ from dataclasses import dataclass, replace
 from image_core.reporting.activity import listening
 
 LONGEST_START_S = 120
-QUICK_IMAGE_S = 2
-"""The percentage of an image is worth showing after this time."""
 
 
 @dataclass(frozen=True)

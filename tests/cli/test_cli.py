@@ -346,10 +346,10 @@ def test_a_stopped_batch_goes_on_as_one_job(tmp_path):
     run("upscale", folder, "-o", out, "--scale", 2)
     (out / "b_x2.mp4").unlink()
     (out / "c_x2.mp4").write_bytes(b"somebody else's")
-    first = (out / "a_x2.mp4").stat()
+    first = (out / "a_x2.mp4").stat().st_ctime_ns
     output = run("upscale", folder, "-o", out, "--scale", 2, code=1)
     assert "earlier run" in output and "c_x2.mp4: already exists" in output
-    assert (out / "a_x2.mp4").stat() == first and len(read(out / "b_x2.mp4")) == 5
+    assert (out / "a_x2.mp4").stat().st_ctime_ns == first and len(read(out / "b_x2.mp4")) == 5
     assert (out / "c_x2.mp4").read_bytes() == b"somebody else's"
 
 

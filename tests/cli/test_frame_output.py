@@ -151,6 +151,7 @@ def test_segments_stay_until_frames_and_folder_are_synced(failing, monkeypatch):
             raise OSError(errno.EIO, "Input/output error")
 
     monkeypatch.setattr(os, "fsync", sync)
+    monkeypatch.setattr("osediff_video.job.ending.store_for_user", lambda *_: None)  # whose failure is ignored
     with pytest.raises(OutputError, match="Input/output error"):
         upscale(source, "out", model="none")
     assert not Path("out").exists()

@@ -60,7 +60,7 @@ from osediff_video.job.manifest import Manifest, build_manifest
 from osediff_video.job.order import order_from, order_values
 from osediff_video.job.resume import job_defaults
 from osediff_video.migrations.settings import migrate_manifest
-from osediff_video.options.specs import Order
+from osediff_video.planning.order import Order
 from tests.support.plain_resize import PlainResize
 from osediff_video.planning.plan import plan_video
 from osediff_video.shots.shot_list import read_shot_list

@@ -362,7 +362,7 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
         monkeypatch.setattr("osediff_video.images.uncertainty_maps.write_map", write_map)
         write = recorder(calls, "write", ("target", "image"))
 
-        def write_result(work, done, result):
+        def write_result(work, done, result, _record):
             write(work.task.target, result, overwrite=work.task.overwrite)
             return replace(done, bytes=1)
 

@@ -111,6 +111,9 @@ def judge(call):
 
 def run_command(line, model, settings, report):
     words = [word for name, value in settings.items() for word in SPECS[name].words(value)]
+    if "fast" in settings:  # which has no flag
+        Path("fast.toml").write_text("[image]\nfast = true\n")
+        words = ["--preset-file", "fast.toml"]
     runner = CliRunner()
     with runner.isolation() as (_, _, output):
         try:

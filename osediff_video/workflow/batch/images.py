@@ -19,8 +19,8 @@ from osediff_video.job.result_record import ResultRecord
 from osediff_video.job.stopwatch import Stopwatch
 from osediff_video.planning.output_format import output_size
 from osediff_video.planning.rough_size import estimate_image_bytes
-from osediff_video.types.progress import QUICK_IMAGE_S, Progress
-from osediff_video.workflow.batch.listener import Listener
+from osediff_video.types.progress import Progress
+from osediff_video.workflow.batch.listener import QUICK_IMAGE_S, Listener
 from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.planning import read_image_size
 from osediff_video.workflow.batch.records import Records, hash_task

@@ -9,6 +9,9 @@ if TYPE_CHECKING:
     from osediff_video.workflow.batch.hours import Hours
     from osediff_video.workflow.batch.restore_item import RestoreItem, RestoreResult
 
+QUICK_IMAGE_S = 2
+"""The percentage of an image is worth showing after this time."""
+
 
 class Listener:
     """Receive the events of a `Runner`, of `restore` and of workers. A subclass overrides those that it shows."""

@@ -142,7 +142,7 @@ def test_the_choice_of_a_precision_agrees_with_torch():
 
 def test_an_apple_gpu_runs_only_the_large_models_in_half_precision(tiny_bundle):
     def choose(bundle, precision="auto"):
-        return choose_without_vulkan(bundle, "mps", precision, print, "auto", False).precision
+        return choose_without_vulkan(bundle, "mps", precision, print, "auto").precision
 
     assert [choose(tiny_bundle), choose(tiny_bundle, "fp32"), choose(find_model("lite"))] == ["fp16", "fp32", "fp32"]
 

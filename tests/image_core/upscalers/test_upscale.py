@@ -65,8 +65,8 @@ class Greedy:
             raise self.error
         return self.generator.encode(image)
 
-    def denoise(self, latent, text):
-        return self.generator.denoise(latent, text)
+    def restore_latent(self, *arguments):
+        return self.generator.restore_latent(*arguments)
 
     def decode(self, latent, image):
         return self.generator.decode(latent, image)

@@ -53,7 +53,7 @@ def test_a_file_above_the_callers_limit_is_read_and_the_limit_never_changes(name
 def test_a_file_above_the_limit_is_still_refused_if_memory_cannot_hold_it(tmp_path, monkeypatch):
     monkeypatch.setattr(Image, "MAX_IMAGE_PIXELS", PIXELS)
     (tmp_path / "huge.pgm").write_bytes(b"P5 900000 900000 255\n")
-    with pytest.raises(ImageError, match=r"huge\.pgm.*900000 x 900000 px take .* GB of memory"):
+    with pytest.raises(ImageError, match=r"huge\.pgm.*900000 x 900000 px take .* TB of memory"):
         read_image(tmp_path / "huge.pgm")
 
 

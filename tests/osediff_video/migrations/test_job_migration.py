@@ -39,7 +39,7 @@ def test_every_recorded_job_has_todays_form(release, tmp_path):
         assert (read_first_pass(folder) is not None) == ("survey.json" in files), folder
         assert read_files(folder) == files
 
-        write_record(tmp_path, record.source, record.manifest, record.program)
+        write_record(tmp_path, record.source, record.source_name, record.manifest, record.program)
         again = read_record(tmp_path)
         assert again.manifest == record.manifest and again.migration.values == again.migration.stored, folder
 

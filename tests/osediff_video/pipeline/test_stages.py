@@ -157,10 +157,15 @@ def test_a_failed_stage_is_named_and_the_job_resumes_to_the_same_bits(clip, tmp_
 def test_other_weights_are_another_job(clip, tmp_path):
     (weights := tmp_path / "weights.bin").write_bytes(b"1")
     stage = stage_of(iter, files=[weights])
-    job(clip, tmp_path / "out.mkv", stage)
-    assert job(clip, tmp_path / "out.mkv", stage).already_finished
+
+    def stop(progress):
+        if progress.frames > 50:
+            raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        job(clip, tmp_path / "out.mkv", stage, progress=stop)
     weights.write_bytes(b"2")
-    with pytest.raises(OutputError, match="other settings"):
+    with pytest.raises(OutputError, match="stages differs"):
         job(clip, tmp_path / "out.mkv", stage)
 
 

@@ -134,7 +134,7 @@ def test_nodes_with_other_versions_are_named_and_left_out(nodes, video, tmp_path
     for package in ("image_core", "osediff_video"):
         shutil.copytree(ROOT / package, tmp_path / "other" / package, ignore=shutil.ignore_patterns("weights"))
     (tmp_path / "other" / "image_core" / "weights").symlink_to(ROOT / "image_core" / "weights")
-    with (tmp_path / "other" / "osediff_video" / "queues.py").open("a") as file:
+    with (tmp_path / "other" / "osediff_video" / "prefetch.py").open("a") as file:
         file.write("# another state\n")
     (tmp_path / "none" / "osediff_video").mkdir(parents=True)
     (tmp_path / "none" / "osediff_video" / "__init__.py").write_text("raise ImportError('it is not installed')\n")

@@ -94,7 +94,9 @@ def test_stretches_in_any_order_give_the_file_of_one_run(video, model, tmp_path,
     assert joined.frames == whole.frames == FRAMES and joined.verification.ok
     assert everything(joined.target) == everything(whole.target)
     assert sorted(path.name for path in tmp_path.iterdir()) == ["joined.mkv", "whole.mkv"]
-    again = upscale_video(video, joined.target, model(), EXACT, options)
+    loaded = model()
+    loaded.has_user_code = False  # as `load_upscaler` returns it
+    again = upscale_video(video, joined.target, loaded, EXACT, options)
     assert again.already_finished
 
 
