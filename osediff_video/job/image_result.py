@@ -3,7 +3,6 @@
 import hashlib
 import json
 from collections.abc import Callable
-from dataclasses import asdict, replace
 from pathlib import Path
 from typing import cast
 
@@ -21,6 +20,8 @@ from osediff_video.job.result_record import ResultRecord, Verdict
 from osediff_video.migrations.weights import SHIPPED
 from osediff_video.planning.presets import read_preset
 from osediff_video.sources.identity import hash_files, stamp_of
+
+DEFAULTS = UpscaleOptions()
 
 
 def compare_image(record: ResultRecord, source: Path, settings: str, has_user_code: bool) -> Verdict:
@@ -64,8 +65,8 @@ def hash_settings(upscaler: Upscaler, size: str | None, record: bool, preset: st
     Defaults, the settings of a bundled preset and the weights of a bundled model are left out: a release may change
     them. preset: its name.
     """
-    usual = asdict(read_preset(preset).image if preset else UpscaleOptions())
-    options = asdict(replace(upscaler.options, batch=None))
+    usual = vars(read_preset(preset).image if preset else DEFAULTS)
+    options = vars(upscaler.options) | {"batch": None}
     asked = {name: value for name, value in options.items() if value != usual[name]}
     model = bundled_names(upscaler)[:1] or upscaler.identity
     text = json.dumps([asked, preset, size, record, model], sort_keys=True)

@@ -9,6 +9,7 @@ import ctypes
 import hashlib
 import json
 import os
+import shutil
 import stat
 import sys
 import zlib
@@ -74,16 +75,17 @@ def store_for_user(record: ResultRecord, target: Path, written: Path) -> None:
         with suppress(OSError):  # compressed, since ext4 has one block for all attributes of a file
             os.setxattr(written, ATTRIBUTE, zlib.compress(json.dumps(values).encode()))
     with suppress(OSError):
-        write_sealed(make_room(locate_by_path(target)), values)
-        write_sealed(make_room(locate_by_content(record.result)), values)
+        by_path = make_room(locate_by_path(target))
+        write_sealed(by_path, values)
+        shutil.copyfile(by_path, make_room(locate_by_content(record.result)))  # the seal shows if it is cut off
         make_room(locate_name_mark(target)).touch()
 
 
 def make_room(file: Path) -> Path:
     """Create the bucket of a file, or remove its oldest file if it is full. Raises OSError."""
     file.parent.mkdir(parents=True, exist_ok=True)
-    if len(others := list(file.parent.iterdir())) >= MOST_IN_BUCKET:
-        min(others, key=os.path.getmtime).unlink(missing_ok=True)
+    if len(os.listdir(file.parent)) >= MOST_IN_BUCKET:  # noqa: PTH208 - much faster
+        min(file.parent.iterdir(), key=os.path.getmtime).unlink(missing_ok=True)
     return file
 
 

@@ -343,6 +343,8 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
         calls = {}
 
         class Upscaler:
+            has_user_code = False
+            is_automatic = False
             identity, progress, generative, options = "lite 0123456789abcdef", None, False, UpscaleOptions()
             prefilter, guarded, name = None, False, "lite"
             report = print

@@ -66,7 +66,7 @@ class Row:
 def invoke(*words, code=None):
     outcome = CliRunner().invoke(cli, [str(word) for word in words])
     if code is not None:
-        assert outcome.exit_code == code, outcome.output
+        assert outcome.exit_code == code, outcome.output or repr(outcome.exception)
     elif not isinstance(outcome.exception, WorkBeginsError):
         raise AssertionError(outcome.output) from outcome.exception
     return outcome.output

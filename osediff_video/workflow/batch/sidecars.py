@@ -82,7 +82,8 @@ def is_newer(copy: Path, original: Path) -> bool:
 
 def check_sidecars(source: Path, strict: bool) -> list[str]:
     """Return a note on a sidecar that cannot follow its file. strict: raise OutputError instead."""
-    edits = find_neighbour(source, source.stem + APPLE_EDITS)  # they are valid for the original alone
+    names = list_candidates(source.parent, source.parent.stat().st_mtime_ns)
+    edits = find_neighbour(source, source.stem + APPLE_EDITS, names)  # they are valid for the original alone
     if edits is None:
         return []
     note = f"the edits of Apple Photos in {edits.name} are left out; export the edited version to keep them"
@@ -95,12 +96,15 @@ def find_sidecars(source: Path, target: Path, is_video: bool) -> dict[Path, str]
     """Return each sidecar of a source, and its name beside the result."""
     wanted = [(source.name, target.name, ".xmp"), (source.stem, target.stem, ".xmp")]
     wanted += [(source.stem, target.stem, ending) for ending in OF_CAMERAS if is_video]
-    found = {}
+    found: dict[Path, str] = {}
+    names = list_candidates(source.parent, source.parent.stat().st_mtime_ns)
+    if not names:
+        return found
     for old, new, ending in wanted:
-        if sidecar := find_neighbour(source, old + ending):
+        if sidecar := find_neighbour(source, old + ending, names):
             found[sidecar] = new + sidecar.name[-len(ending) :]
     for name, ending in list_takeout_names(source):
-        if sidecar := find_neighbour(source, name):
+        if sidecar := find_neighbour(source, name, names):
             if source.name == target.name:  # importers know how Takeout shortens and numbers its names
                 return found | {sidecar: sidecar.name}
             return found | {sidecar: target.name + ending}
@@ -122,18 +126,19 @@ def list_takeout_names(source: Path) -> list[tuple[str, str]]:
     return [*names, (f"{source.stem}.json", ".json")]
 
 
-def find_neighbour(source: Path, name: str) -> Path | None:
-    """Return the file of this name beside a source, in any letter case."""
-    names = list_folder(source.parent, source.parent.stat().st_mtime_ns).get(name.lower(), ())
-    paths = (source.with_name(one) for one in sorted(names, key=lambda one: not one.startswith(source.stem)))
-    return next(filter(Path.is_file, paths), None)
+def find_neighbour(source: Path, name: str, names: dict[str, list[str]]) -> Path | None:
+    """Return the file of this name beside a source, in any letter case. names: from `list_candidates`."""
+    spellings = sorted(names.get(name.lower(), ()), key=lambda one: not one.startswith(source.stem))
+    return next(filter(Path.is_file, map(source.with_name, spellings)), None)
 
 
 @lru_cache(8)  # a folder of thousands of photographs is listed once
-def list_folder(folder: Path, modified_ns: int) -> dict[str, list[str]]:  # noqa: ARG001 - part of the key
+def list_candidates(folder: Path, modified_ns: int) -> dict[str, list[str]]:  # noqa: ARG001 - part of the key
+    """Return the names in a folder that sidecars may have, by their lower case."""
     names: dict[str, list[str]] = {}
     for name in os.listdir(folder):  # noqa: PTH208
-        names.setdefault(name.lower(), []).append(name)
+        if name.lower().endswith((".xmp", ".json", APPLE_EDITS, *OF_CAMERAS)):
+            names.setdefault(name.lower(), []).append(name)
     return names
 
 
