@@ -244,7 +244,7 @@ def test_every_option_of_assemble_reaches_the_library(monkeypatch):
         invoke("assemble", "out.mkv", *words)
         return calls
 
-    assert OPTIONS["assemble"] == {"--source", "--overwrite", "--json", "--verbose"}
+    assert OPTIONS["assemble"] == {"--source", "--allow-damaged", "--overwrite", "--json", "--verbose"}
     before = call()
     assert before == {"call.target": Path("out.mkv"), "call.source": None, "call.overwrite": False}
     assert difference(before, call("--source", "a.mkv")) == {"call.source": Path("a.mkv")}
