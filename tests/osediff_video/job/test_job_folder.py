@@ -73,7 +73,8 @@ def replace_by_other(path, draw):
 
 def change_a_number(path, draw):
     values = json.loads(path.read_text())
-    name = draw.choice([name for name, value in values.items() if isinstance(value, int | list)] or ["format"])
+    firsts = {name: value[0] if value and isinstance(value, list) else value for name, value in values.items()}
+    name = draw.choice([name for name, first in firsts.items() if isinstance(first, int)] or ["format"])
     if isinstance(values.get(name), list):
         values[name][draw.randrange(len(values[name]))] += 1
     else:
