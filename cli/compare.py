@@ -47,7 +47,7 @@ def compare(first: Path, second: Path, output: Path | None, layout: Layout, over
 
     if images:
         from osediff_video.images.image_file import ImageFile, read_image
-        from osediff_video.job.image_result import place_image
+        from osediff_video.job.ending import place_image
         from osediff_video.sources.comparison import compose
 
         for source in (first, second):

@@ -1,6 +1,7 @@
 """Define the commands that look at a moment of a video: `osediff-video preview` and `still`."""
 
 import tempfile
+from dataclasses import replace
 from fractions import Fraction
 from functools import partial
 from pathlib import Path
@@ -24,6 +25,7 @@ from osediff_video.planning.order import Order
 from osediff_video.workflow.batch.task import Task
 
 if TYPE_CHECKING:
+    from image_core.upscalers.interface import Upscaler
     from osediff_video.planning.plan import VideoPlan
     from osediff_video.workflow.preview.sample import Sample
 
@@ -84,8 +86,8 @@ def preview(
     printer = VideoPrinter(source)
     progress = partial(printer.show_progress, task)
 
-    def show_plan(plan: "VideoPlan", _: object) -> None:
-        printer.print_headline(describe_plan(task, plan, upscaler))
+    def show_plan(plan: "VideoPlan", model: "Upscaler") -> None:
+        printer.print_headline(replace(describe_plan(task, plan), model=model.name))
 
     with tempfile.TemporaryDirectory(dir=split_pattern(target)[0].absolute().parent, prefix=".preview.") as folder:
         file = Path(folder) / "sample.mkv"

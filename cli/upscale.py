@@ -12,7 +12,7 @@ from cli.jobs.batch_output import FINISHED, PlanPrinter, Printer
 from cli.jobs.interrupt import what_is_kept
 from cli.jobs.library import Library, pop_library
 from cli.jobs.sources import creates_folders, jobs
-from cli.jobs.workers import FarmPrinter, by_segments, by_workers
+from cli.jobs.workers import FarmPrinter, by_workers
 from cli.printing import say
 from cli.video_options import (
     dry_run_option,
@@ -27,6 +27,7 @@ from cli.video_options import (
 from image_core.errors import OutputError
 from osediff_video.files.suffixes import CONTAINERS, PIPE
 from osediff_video.files.target import list_content
+from osediff_video.planning.order import Split
 from osediff_video.workflow.batch.task import Task
 from osediff_video.workflow.cluster.options import FarmOptions
 
@@ -80,6 +81,8 @@ def upscale(
     allow_mixed = values["allow_mixed"]
     farm = pop_farm(values)
     check_processes(tasks, segments, farm, allow_mixed)
+    if segments is not None:
+        tasks = [replace(tasks[0], split=Split(segments, allow_mixed))]
     on_done = values["on_done"]
     check_streams(tasks, segments, farm, as_json, library, on_done)
     models = create_models(values)
@@ -95,9 +98,6 @@ def upscale(
     selected = [] if dry_run else select_tasks(runner, tasks)
     if dry_run:
         runner.plan_all(tasks)
-    elif selected and segments is not None:
-        runner.verdicts.check_source(selected[0])
-        by_segments(selected[0], models, segments, allow_mixed, as_json)
     elif selected and farm is not None:
         by_workers(runner, selected, farm)
     else:

@@ -172,6 +172,11 @@ def test_the_sidecar_of_a_foreign_file_moves_aside_with_it():
     restore(PHOTO, "out", model="none", overwrite=True)
     assert Path("out/b.png.json").read_text() == "ours"
     assert Path("out/b (edited).png.json").read_text() == "theirs"
+    Path("out/b.png").write_bytes(b"another picture")
+    Path("out/b.png.json").write_text("of the other")
+    os.utime("out/b.png.json", (0, 0))
+    restore(PHOTO, "out", model="none", overwrite=True)
+    assert Path("out/b (edited) (2).png.json").read_text() == "of the other"
 
 
 @pytest.mark.parametrize(

@@ -3,7 +3,6 @@
 import json
 import time
 from contextlib import suppress
-from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -16,6 +15,7 @@ from cli.printing import has_terminal, printable, show_progress
 from cli.units import clock, format_count
 from cli.verbosity import create_reporter
 from image_core.reporting.remarks import Remark, add_prefix
+from osediff_video.planning.order import Split
 from osediff_video.workflow.batch.listener import QUICK_IMAGE_S, Listener
 from osediff_video.workflow.batch.task import Outcome, Task
 
@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from osediff_video.planning.plan import VideoPlan
     from osediff_video.run.video import Result
     from osediff_video.types.progress import Progress
-    from osediff_video.workflow.cluster.split import Planned, SegmentRange
     from osediff_video.workflow.inspect.summary import Summary
 
 
@@ -144,7 +143,9 @@ class VideoPrinter(Listener):
         return total
 
     def show_outcome(self, outcome: Outcome) -> None:
-        if outcome.result:
+        if outcome.result and outcome.result.segments is not None:
+            self.print_split(outcome.task, outcome.result, outcome.result.segments)
+        elif outcome.result:
             self.print_result(outcome.result)
             self.print_ending(outcome)
         for note in outcome.notes:
@@ -179,18 +180,17 @@ class VideoPrinter(Listener):
         took = f"{result.elapsed_s:.1f} s" if result.elapsed_s < 60 else clock(result.elapsed_s)
         self.show_message(f"{result.target}: {made} in {took} ({rate})")
 
-    def print_split(self, job: "Planned") -> None:
-        finished = f", {job.finished} of them finished" if job.finished else ""
-        segments = format_count(job.segments, "segment")
-        self.show_message(f"{job.target}: {job.frames} frames in {segments}, 0-{job.segments - 1}{finished}")
-
-    def print_range(self, made: "SegmentRange") -> None:
+    def print_split(self, task: Task, result: "Result", segments: range) -> None:
         self.end()
-        first, last = made.segments[0], made.segments[-1]
-        before = f" ({made.resumed} from an earlier run)" if made.resumed else ""
-        self.show_message(
-            f"{made.folder}: segments {first}-{last}, {made.frames} frames{before} in {made.elapsed_s:.1f} s"
-        )
+        numbers = f"{segments[0]}-{segments[-1]}"
+        if task.split == Split():
+            finished = f", {result.finished_segments} of them finished" if result.finished_segments else ""
+            count = format_count(len(segments), "segment")
+            self.show_message(f"{task.place}: {result.frames} frames in {count}, {numbers}{finished}")
+        else:
+            before = f" ({result.resumed} from an earlier run)" if result.resumed else ""
+            frames = f"{result.frames} frames{before}"
+            self.show_message(f"{result.target}: segments {numbers}, {frames} in {result.elapsed_s:.1f} s")
 
     def print_failure(self, message: str) -> None:
         self.end()
@@ -281,13 +281,13 @@ class JsonVideoPrinter(VideoPrinter):
             else round(float(check.sound_error_s) * 1000, 6),
         )
 
-    def print_split(self, job: "Planned") -> None:
-        self.event("planned", **asdict(job))
-
-    def print_range(self, made: "SegmentRange") -> None:
-        facts = asdict(made)
-        numbers = facts.pop("segments")
-        self.event("segments", first=numbers[0], last=numbers[-1], **facts)
+    def print_split(self, task: Task, result: "Result", segments: range) -> None:
+        facts = {"folder": result.target, "frames": result.frames}
+        if task.split == Split():
+            self.event("planned", target=task.place, **facts, segments=len(segments), finished=result.finished_segments)
+        else:
+            facts |= {"resumed": result.resumed, "elapsed_s": result.elapsed_s}
+            self.event("segments", first=segments[0], last=segments[-1], **facts)
 
     def print_ending(self, outcome: Outcome) -> None:
         """Say nothing: the event `done` has the facts."""

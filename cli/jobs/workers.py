@@ -1,21 +1,16 @@
-"""Run what `osediff-video upscale` leaves to workers or to other processes, which have their own scheduling."""
+"""Run what `osediff-video upscale` leaves to workers, which have their own scheduling."""
 
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cli.jobs.batch_output import Printer
 from cli.jobs.interrupt import what_is_kept
 from cli.jobs.progress import VideoPrinter, create_video_printer
-from cli.printing import say
-from cli.verbosity import create_reporter
-from image_core.errors import OseDiffError
 from osediff_video.workflow.batch.task import Outcome, Task
 from osediff_video.workflow.cluster.options import FarmOptions
 
 if TYPE_CHECKING:
     from osediff_video.types.progress import Progress
-    from osediff_video.workflow.batch.models import ModelCache
     from osediff_video.workflow.batch.runner import Runner
 
 
@@ -53,33 +48,4 @@ def by_workers(runner: "Runner", tasks: list[Task], farm: FarmOptions) -> None:
         upscale_batch(runner, tasks, farm)
     except KeyboardInterrupt:
         runner.listener.show_message(f"stopped{what_is_kept([task.order for task in tasks])}")
-        raise SystemExit(1) from None
-
-
-def by_segments(task: Task, models: "ModelCache", segments: range, mixed: bool, as_json: bool) -> None:
-    """Make some segments of a job that `plan` has split. Raises OseDiffError."""
-    from osediff_video.workflow.batch.videos import describe_plan, load_job_model
-    from osediff_video.workflow.cluster.split import make_range
-
-    printer = create_video_printer(task.source, as_json)
-    model = load_job_model(task, models, create_reporter())
-    try:
-        made = make_range(
-            task.order,
-            model,
-            segments,
-            mixed=mixed,
-            progress=partial(printer.show_progress, task),
-            planned=lambda plan: printer.show_start(describe_plan(task, plan, model)),
-        )
-        printer.print_range(made)
-    except OseDiffError as error:
-        printer.end()
-        if not as_json:
-            raise
-        printer.print_failure(str(error))
-        raise SystemExit(1) from None
-    except KeyboardInterrupt:
-        printer.end()
-        say(f"{task.source}: stopped{what_is_kept([task.order])}")
         raise SystemExit(1) from None

@@ -1,7 +1,6 @@
 """Upscale one image, as an array or as a file."""
 
 from collections.abc import Callable, Sequence
-from dataclasses import replace
 from functools import partial
 from os import PathLike
 from pathlib import Path
@@ -14,13 +13,14 @@ from image_core.images import ImageArray, factor_between
 from image_core.options.arguments import AnyPath, check_argument, check_arguments
 from image_core.options.upscale import AsPublished, Engine, Precision, UpscaleOptions
 from image_core.reporting.remarks import add_prefix
-from image_core.upscalers.interface import Upscaler
+from image_core.upscalers.interface import Size, Upscaler
 from osediff_video.api.errors import naming_arguments
 from osediff_video.api.loading import Backend, as_path, complete_options, load_for_job, note_default_scale
 from osediff_video.chain import list_image_stages
-from osediff_video.files.target import TargetExistsError, check_image_target, default_image_target
+from osediff_video.files.target import default_image_target
 from osediff_video.images.held import Held, give_image, take_image
-from osediff_video.images.image_file import ImageFile, read_image
+from osediff_video.options.video import VideoOptions
+from osediff_video.planning.order import Order
 from osediff_video.planning.output_format import output_size
 from osediff_video.sources.names import resolved_label
 from osediff_video.stage import Stage, checked_stages
@@ -105,17 +105,8 @@ def upscale_image(
     Raises TypeError or ValueError for a wrong argument, and an `OseDiffError` for everything that the command refuses.
     """
     # not at the top: videos do not need these
-    from osediff_video.images.restore import check_nothing_is_lost, check_size_fits, restore_file
-    from osediff_video.job.ending import confirm_result
-    from osediff_video.job.image_result import (
-        begin_image_record,
-        check_unchanged,
-        compare_image,
-        hash_settings,
-        place_image,
-    )
-    from osediff_video.job.result_record import OTHER_RESULT
-    from osediff_video.job.result_store import find_record
+    from osediff_video.images.restore import restore_file
+    from osediff_video.run.image import run_image
 
     check_argument("source", source, np.ndarray | Image.Image | AnyPath)  # the decorator cannot test `ImageArray`
     settings = complete_options(model, scale, options)
@@ -149,49 +140,14 @@ def upscale_image(
         if target is None
         else as_path(target, "target")
     )
-    earlier = None if overwrite else find_record(output, [origin])
-    check_image_target(origin, output, overwrite or earlier is not None)
-    new = begin_image_record(origin)
-    file = read_image(origin)
-    if strict:
-        check_nothing_is_lost(file, output, as_published is not None)
-    shape = output_size(file.image.shape[0], file.image.shape[1], settings.scale, size)
-    check_size_fits(output, shape)
-    factor = factor_between(file.image.shape, shape)
-    upscaler = load(factor, any_factor=bool(size), as_published=as_published is not None, source=origin)
-    new = replace(new, has_user_code=bool(stages) or upscaler.has_user_code)
-    if not (stages or as_published):
-        new = replace(new, settings=hash_settings(upscaler, size, record))
-    if earlier is not None:
-        verdict = compare_image(earlier, origin, str(new.settings), new.has_user_code)
-        if verdict == "finished":
-            confirm_result(earlier, [origin], output)
-            return output
-        if verdict != "outdated":
-            raise TargetExistsError(f"{output}: {OTHER_RESULT}")
-    result, notes = make_image_file(upscaler, file, origin, output, shape, as_published, record, stages)
-    check_unchanged(origin, new)
-    notes += place_image(output, result, overwrite or earlier is not None, new)
-    if report:
-        for note in notes:
+
+    def load_model(source_size: Size, result_size: Size) -> Upscaler:
+        factor = factor_between(source_size, result_size)
+        return load(factor, any_factor=bool(size), as_published=as_published is not None, source=origin)
+
+    video = VideoOptions(size=size, record=record, strict=strict)
+    order = Order(origin, output, settings.scale, options=video, overwrite=overwrite, stages=stages)
+    for note in run_image(order, load_model, as_published).notes:
+        if report:
             report(add_prefix(f"{origin}: ", note))
     return output
-
-
-def make_image_file(
-    upscaler: Upscaler,
-    file: ImageFile,
-    source: Path,
-    target: Path,
-    size: tuple[int, int],
-    as_published: AsPublished | None,
-    record: bool,
-    stages: Sequence[Stage] = (),
-) -> tuple[ImageFile, list[str]]:
-    """Return the upscaled image as the target can hold it, and notes on what it lacks. Raises as `restore_file`."""
-    from osediff_video.images.restore import restore_file
-
-    stages = [*list_image_stages(upscaler), *stages]
-    made, notes = restore_file(upscaler, file, str(source), size, as_published, record, stages)
-    result, lost = made.fitted(target.suffix)
-    return result, [*file.notes, *notes, *lost]

@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+from image_core.errors import OutputError
 from osediff_video.files.suffixes import PIPE, job_folder, split_pattern
 from osediff_video.files.target import check_not_in_use, check_target, check_video_name
 from osediff_video.job.manifest import describe_options
@@ -35,9 +36,12 @@ def plan_run(order: Order, creates_folder: bool = False) -> tuple[VideoPlan, Res
     Returns the plan, and the record of an earlier result at the target. Raises MediaError, OutputError or
     OutOfMemoryError.
     """
+    if order.split and PIPE in (order.source, order.target):
+        raise OutputError("several processes need a file as input and as output, not a pipe")
     if earlier := find_earlier(order):
         return plan_video(replace(order, overwrite=True), room=False), earlier
-    plan = plan_video(as_begun(order), creates_folder=creates_folder)
+    is_whole = order.split is None or order.split.segments is None
+    plan = plan_video(as_begun(order), room=is_whole, creates_folder=creates_folder)
     check_not_in_use(plan.target)
     check_memory(plan.encoder, order.encoding, plan.info.frame_count_estimate)
     return replace(plan, notes=(*plan.notes, *check_file_size(plan))), None

@@ -1,5 +1,6 @@
 """Give a verified result its name, and decide what becomes of a file that has this name."""
 
+import os
 from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -9,7 +10,8 @@ from typing import Literal
 from image_core.errors import MediaError, OseDiffError, OutputError
 from osediff_video.files.placing import put_in_place, remove_leftovers
 from osediff_video.files.suffixes import is_photo, job_folder
-from osediff_video.files.target import check_replaceable, list_content, name_edited
+from osediff_video.files.target import TargetExistsError, check_replaceable, list_content, name_edited
+from osediff_video.images.image_file import ImageFile, writing_beside
 from osediff_video.job.content import describe_result
 from osediff_video.job.folder import discard_unfinished
 from osediff_video.job.record import MANIFEST, read_record
@@ -17,7 +19,7 @@ from osediff_video.job.result_record import ResultRecord
 from osediff_video.job.result_store import find_record, list_records, may_be_made_here, store_for_user, store_in_output
 from osediff_video.media.file_tags import find_made
 from osediff_video.sources.frame_headers import read_header
-from osediff_video.sources.identity import stamp_of
+from osediff_video.sources.identity import files_of, stamp_of
 
 Origin = Literal["empty", "result", "edited", "foreign"]
 
@@ -53,6 +55,30 @@ def has_provenance_tag(path: Path) -> bool:
     with suppress(MediaError):
         return path.is_file() and find_made(path) is not None
     return False
+
+
+def is_made(video: Path) -> bool:
+    """Return whether this program made a video, which may have been edited since."""
+    return has_provenance_tag(video) or find_record(video) is not None
+
+
+def copy_date(source: Path, part: Path) -> list[str]:
+    """Give a result the modification time of its source, of an image sequence its first frame's; return what failed."""
+    try:
+        status = files_of([source])[0].stat()
+        for path in (*(part.iterdir() if part.is_dir() else ()), part):
+            os.utime(path, ns=(status.st_atime_ns, status.st_mtime_ns))
+    except IndexError:
+        return ["--keep-date: without effect, a pipe has no date"]
+    except OSError as error:
+        return [f"--keep-date: the date could not be set ({error.strerror})"]
+    return []
+
+
+def place_image(target: Path, image: ImageFile, overwrite: bool) -> list[str]:
+    """Do as `place_result` for an image that never counts as finished, such as a comparison. Raises OutputError."""
+    with writing_beside(target, image) as part:
+        return place_result(part, target, ResultRecord(), overwrite=overwrite)
 
 
 def place_result(
@@ -110,6 +136,19 @@ def may_hold_more(old: ResultRecord, new: ResultRecord) -> bool:
     """Return whether the result of another copy of a source may hold video that the new result lacks."""
     may_be_other_recording = bool(old.faults) and not old.source.blocks and old.source.sample != new.source.sample
     return may_be_other_recording or (new.faults.is_partial and new.frames < old.frames)
+
+
+def is_finished(
+    earlier: ResultRecord, sources: Sequence[Path], target: Path, has_settings: bool, has_user_code: bool
+) -> bool:
+    """Return whether an earlier result is the job's, or else outdated. The arguments are as in `ResultRecord.compare`.
+
+    Raises TargetExistsError for the result of another job.
+    """
+    verdict = earlier.compare(sources, has_settings, has_user_code)
+    if verdict in ("other source", "other settings"):
+        raise TargetExistsError(f"{target}: already exists, made of another source or with other settings")
+    return verdict == "finished"
 
 
 def confirm_result(record: ResultRecord, sources: Sequence[Path], target: Path) -> None:

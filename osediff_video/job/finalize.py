@@ -1,7 +1,6 @@
 """Turn finished segments into the result, check it, and let it appear by one rename."""
 
 import errno
-import os
 from contextlib import suppress
 from dataclasses import replace
 from fractions import Fraction
@@ -16,7 +15,7 @@ from osediff_video.files.suffixes import PIPE
 from osediff_video.images.record import describe
 from osediff_video.job.content import describe_source
 from osediff_video.job.coverage import Gap, add_gaps, collect_faults, describe_gaps, find_gaps, read_source_times
-from osediff_video.job.ending import CompleteRecord, place_result
+from osediff_video.job.ending import CompleteRecord, copy_date, place_result
 from osediff_video.job.folder import Job
 from osediff_video.job.gaps import drop_gaps
 from osediff_video.job.result_record import ResultRecord
@@ -229,19 +228,6 @@ def combing_notes(plan: VideoPlan) -> list[str]:
         return []
     first_s, last_s = (float(plan.info.since_start(pts)) for pts in plan.source.combed)
     return [f"interlaced parts between {first_s:.2f} and {last_s:.2f} s were deinterlaced at single rate"]
-
-
-def copy_date(source: Path, part: Path) -> list[str]:
-    """Give a result the modification time of its source, of an image sequence its first frame's; return what failed."""
-    try:
-        status = files_of([source])[0].stat()
-        for path in (*(part.iterdir() if part.is_dir() else ()), part):
-            os.utime(path, ns=(status.st_atime_ns, status.st_mtime_ns))
-    except IndexError:
-        return ["--keep-date: without effect, a pipe has no date"]
-    except OSError as error:
-        return [f"--keep-date: the date could not be set ({error.strerror})"]
-    return []
 
 
 def rename_to_target(

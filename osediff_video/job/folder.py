@@ -214,7 +214,7 @@ class Job:
         if not is_unchanged(self.sources, record.source):
             changes.insert(0, "the input file changed")
         if not changes:
-            self.notes = record.migration.notes + ([] if self.mixed else record.manifest.upgrades(wanted))
+            self.notes += record.migration.notes + ([] if self.mixed else record.manifest.upgrades(wanted))
             if is_upgraded:
                 self.notes.append(
                     f"osediff-video {record.program} began this job: its frames are kept, the rest may look different"
@@ -247,6 +247,10 @@ class Job:
                 f"{self.folder}: has segments 0-{first_pass.count - 1}, got {self.indices[0]}-{self.indices[-1]}"
             )
         return self.indices
+
+    def count_source_frames(self) -> int | None:
+        """Return the frames of the segments that are made here; None before the source was surveyed."""
+        return sum(map(self.first_pass.length, self._range(self.first_pass))) if self.first_pass else None
 
     def gaps(self) -> list[tuple[int, int | None]]:
         """Return the segments to make, as numbers of the first and of the one after the last.

@@ -5,11 +5,13 @@ from contextlib import suppress
 from pathlib import Path
 
 from image_core.errors import OseDiffError, OutputError
-from osediff_video.files.suffixes import CONTAINERS, ending
-from osediff_video.job.folder import job_folder
+from osediff_video.files.suffixes import CONTAINERS, PIPE, ending
+from osediff_video.job.folder import Job, job_folder
 from osediff_video.job.locks import WholeJob
 from osediff_video.job.manifest import Manifest
 from osediff_video.job.record import MANIFEST, Record, read_record
+from osediff_video.planning.order import Split
+from osediff_video.planning.plan import VideoPlan
 from osediff_video.sources.identity import is_unchanged
 
 
@@ -37,7 +39,19 @@ def read_unfinished(target: Path, sources: Sequence[Path] = (), now: Manifest | 
     return None
 
 
-def take_over(target: Path, sources: Sequence[Path], manifest: Manifest, upgraded: bool = True) -> Path | None:
+def open_job(plan: VideoPlan, manifest: Manifest) -> Job:
+    """Return the job of a plan, to be entered. It takes over the segments that were made for another container."""
+    segments, mixed = plan.split or Split()
+    restart = plan.restart or plan.path == PIPE  # which is read only once
+    if segments is not None:  # other processes may be working on the other segments
+        return Job(plan.target, plan.sources, manifest, indices=segments, mixed=mixed)
+    job = Job(plan.target, plan.sources, manifest, restart=restart, mixed=mixed)
+    if not restart and (other := take_over(plan.target, plan.sources, manifest, upgraded=plan.split is None)):
+        job.notes.append(f"resuming with the frames that were made for {other.name}")
+    return job
+
+
+def take_over(target: Path, sources: Sequence[Path], manifest: Manifest, upgraded: bool) -> Path | None:
     """Give unfinished work that only lacks its container the name of `target`, which has none; return whose it was.
 
     Work that another run is at, or that was begun from or with something else, stays where it is. upgraded: as in

@@ -13,7 +13,6 @@ Verdict = Literal["finished", "outdated", "other source", "other settings"]
 """What an unedited result is to a job. An outdated one is replaced without `overwrite`."""
 
 LEAST_OVERLAP = 0.4  # two recordings of one name, as on two DVDs, share at most their titles
-OTHER_RESULT = "already exists, made of another source or with other settings"
 UNKNOWN_SETTINGS = "an earlier release made it, and its settings cannot be compared; --overwrite makes it again"
 
 
@@ -63,6 +62,11 @@ class ResultRecord:
     frames: int = 0
     faults: Faults = field(default_factory=Faults)
     restored: Restored | None = None
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """Return what a job that finds it finished has to say."""
+        return (UNKNOWN_SETTINGS,) if self.has_unknown_settings else ()
 
     def has_source(self, sources: Sequence[Path]) -> bool:
         """Return whether it was made of this content. Raises MediaError or OSError."""

@@ -1,8 +1,8 @@
-"""Describe what is to be made of one video. Imports only the standard library."""
+"""Describe what is to be made of one video or image. Imports only the standard library."""
 
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
@@ -10,6 +10,17 @@ from osediff_video.sources.detected import Detected
 
 if TYPE_CHECKING:
     from osediff_video.stage import Stage
+
+
+class Split(NamedTuple):
+    """Select what is done here of a job that several processes share.
+
+    segments: to encode. None surveys the source instead, which comes first.
+    mixed: the backend may differ from the survey's, and the bits with it.
+    """
+
+    segments: range | None = None
+    mixed: bool = False
 
 
 @dataclass(frozen=True)
@@ -23,6 +34,7 @@ class Order:
     restart: unfinished work is discarded, and says nothing of how to go on.
     stages: the user's own, which follow the model.
     detected: what its unfinished job began with; None is to detect it.
+    split: None is the whole job.
     """
 
     source: Path
@@ -34,3 +46,4 @@ class Order:
     restart: bool = False
     stages: "tuple[Stage, ...]" = ()
     detected: Detected | None = None
+    split: Split | None = None

@@ -27,7 +27,7 @@ from osediff_video.media.writing.stdout import MUXER
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions, torch_settings
 from osediff_video.planning.kept_names import resolve_frame_names
-from osediff_video.planning.order import Order
+from osediff_video.planning.order import Order, Split
 from osediff_video.planning.other_streams import plan_other_streams
 from osediff_video.planning.output_format import after_stages, get_format, get_suffix, video_size
 from osediff_video.sources.animation import AnimationSource
@@ -62,6 +62,7 @@ class VideoPlan:
     model_size: height and width of the model's result, where a later stage changes the size.
     recording: what a camcorder's stream says about when and where it was made.
     kept_names: with `--keep-names`, the name of the result of each frame in the source's folder.
+    scale, split: as they were asked for.
     """
 
     source: Source
@@ -81,6 +82,8 @@ class VideoPlan:
     model_size: tuple[int, int] | None = None
     recording: Recording = NO_RECORDING
     kept_names: tuple[str, ...] = ()
+    scale: float = 1
+    split: Split | None = None
 
     @property
     def info(self) -> VideoInfo:
@@ -268,6 +271,8 @@ def plan_opened(
         stages=order.stages,
         model_size=None if size == (height, width) else size,
         recording=recording,
+        scale=order.scale,
+        split=order.split,
     )
 
 

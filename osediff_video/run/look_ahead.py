@@ -4,7 +4,8 @@ from collections import deque
 from collections.abc import Callable, Generator
 from contextlib import closing
 
-from osediff_video.job.first_pass import FirstPass
+from osediff_video.job.first_pass import FirstPass, write_first_pass
+from osediff_video.job.folder import Job
 from osediff_video.pipeline.analysis import Marks
 from osediff_video.pipeline.pipeline import Pipeline
 from osediff_video.planning.order import Order
@@ -43,8 +44,8 @@ def survey_segments(
     yield from waiting
 
 
-def run_first_pass(pipeline: Pipeline, order: Order) -> FirstPass:
-    """Survey the whole video, and keep only what is needed to mark its frames again."""
+def survey_job(pipeline: Pipeline, order: Order, job: Job) -> FirstPass:
+    """Survey the whole video, and store in its job only what is needed to mark its frames again."""
     plan = pipeline.plan
     frames = 0
     cuts: list[int] = []
@@ -58,4 +59,8 @@ def run_first_pass(pipeline: Pipeline, order: Order) -> FirstPass:
     curves = tuple(marks.curves for marks in last_marks)
     faults = plan.source.faults
     jumps = tuple(plan.source.jumps)
-    return FirstPass(order, frames, plan.segment_frames, tuple(bookmarks), tuple(cuts), faults, jumps, damage, curves)
+    found = FirstPass(order, frames, plan.segment_frames, tuple(bookmarks), tuple(cuts), faults, jumps, damage, curves)
+    job.begin()
+    write_first_pass(job.folder, found)
+    job.first_pass = found
+    return found

@@ -31,8 +31,6 @@ def make_segments(plan: VideoPlan, upscaler: Upscaler, job: Job, report: Callabl
             announce("")
         report(frames)
 
-    for upgrade in job.notes:
-        upscaler.report(f"note: {upgrade}")
     with doing(FIRST_FRAMES):
         pipeline = build_pipeline(plan, upscaler, job)
         for _ in range(MOST_ATTEMPTS):

@@ -14,17 +14,15 @@ from image_core.upscalers.clips import ClipUpscaler
 from image_core.upscalers.integrated_gpu import move_to_faster_device
 from image_core.upscalers.interface import Upscaler
 from osediff_video.chain import build_pipeline
-from osediff_video.files.suffixes import PIPE
-from osediff_video.files.target import TargetExistsError
 from osediff_video.job.awake import staying_awake
 from osediff_video.job.begin import plan_run
 from osediff_video.job.encoder_pace import encoder_for_device
-from osediff_video.job.ending import CompleteRecord, confirm_result
+from osediff_video.job.ending import CompleteRecord, confirm_result, is_finished
 from osediff_video.job.finalize import count, finish_job
 from osediff_video.job.folder import Job
 from osediff_video.job.manifest import Manifest, build_manifest, has_result_settings
-from osediff_video.job.other_container import take_over
-from osediff_video.job.result_record import OTHER_RESULT, UNKNOWN_SETTINGS, ResultRecord
+from osediff_video.job.other_container import open_job
+from osediff_video.job.result_record import ResultRecord
 from osediff_video.job.resume import choose_job_model, report_clips, running_job
 from osediff_video.job.stopwatch import Stopwatch
 from osediff_video.media.verify import Verification
@@ -34,6 +32,7 @@ from osediff_video.pipeline.pipeline import Numbered
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.planning.room import warn_of_room
+from osediff_video.run.look_ahead import survey_job
 from osediff_video.run.measured_estimate import SizeForecast
 from osediff_video.run.segments import FIRST_FRAMES, make_segments
 from osediff_video.stages.pace import InTime
@@ -56,6 +55,8 @@ class Result:
     verification: comparison of the written timestamps with the source's; None for an image sequence or a GIF.
     already_finished: an earlier run made this result, so that nothing was done.
     in_time: counts of late frames in live video; None without `realtime`.
+    segments: of a split job, those that were surveyed or encoded; `target` is then the job's folder.
+    finished_segments: how many of them are encoded.
     """
 
     target: Path
@@ -67,6 +68,8 @@ class Result:
     verification: Verification | None
     already_finished: bool = False
     in_time: InTime | None = None
+    segments: range | None = None
+    finished_segments: int = 0
 
     @property
     def complete(self) -> bool:
@@ -102,17 +105,13 @@ def run_video(
 def find_finished(plan: VideoPlan, earlier: ResultRecord, manifest: Manifest) -> Result | None:
     """Return an earlier result if it is the job's; None if it is outdated. Raises OutputError for another job's."""
     has_settings = has_result_settings(earlier.settings, plan, manifest)
-    verdict = earlier.compare(plan.sources, has_settings, manifest.has_user_code)
-    if verdict == "outdated":
-        return None
-    if verdict != "finished":
-        raise TargetExistsError(f"{plan.target}: {OTHER_RESULT}")
-    return recall_result(plan.target, earlier)
+    if is_finished(earlier, plan.sources, plan.target, has_settings, manifest.has_user_code):
+        return recall_result(plan.target, earlier)
+    return None
 
 
 def recall_result(target: Path, record: ResultRecord) -> Result:
-    notes = (UNKNOWN_SETTINGS,) if record.has_unknown_settings else ()
-    return Result(target, record.frames, record.frames, 0.0, notes, record.faults, None, already_finished=True)
+    return Result(target, record.frames, record.frames, 0.0, record.notes, record.faults, None, already_finished=True)
 
 
 def require_verified(result: Result) -> Result:
@@ -130,7 +129,7 @@ def run_plan(
     complete: CompleteRecord | None = None,
 ) -> Result:
     """Do the work of `run_video`. upscaler: as `choose_job_model` returns it."""
-    if is_long(plan):
+    if is_long(plan) and not plan.split:  # its processes must agree on the device
         with doing("choosing the device"):
             upscaler = move_to_faster_device(upscaler)
     planned(plan, upscaler)
@@ -155,27 +154,30 @@ def is_long(plan: VideoPlan) -> bool:
 
 
 def run_segments(
-    plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None], complete: CompleteRecord | None
+    plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None], complete: CompleteRecord | None = None
 ) -> Result:
-    """Make the segments that are missing, and the result of them. Raises as `run_video`."""
+    """Make the segments that are missing and the result, or the plan's part of a split job. Raises as `run_video`."""
     check_memory(encoder_for_device(plan, upscaler.is_on_gpu), plan.encoding, plan.info.frame_count_estimate)
-    manifest, restart = build_manifest(plan, upscaler), plan.restart or plan.path == PIPE  # which is read only once
-    if not restart and (other := take_over(plan.target, plan.sources, manifest)):
-        upscaler.report(f"resuming with the frames that were made for {other.name}")
+    order = Order(plan.path.absolute(), plan.target, plan.scale, plan.encoding, plan.options)
     with (
         Stopwatch() as watch,
-        Job(plan.target, plan.sources, manifest, restart=restart) as job,
+        open_job(plan, build_manifest(plan, upscaler)) as job,
         running_job(plan, upscaler, job) as (plan, upscaler),
     ):
+        for note in job.notes:
+            upscaler.report(f"note: {note}")
         resumed = count(job.segments)
         forecast = start_forecast(plan, upscaler)
-        total = plan.output_frames(job.first_pass.frames if job.first_pass else plan.info.frame_count_estimate)
+        if plan.split and job.indices is None:
+            first_pass = job.first_pass or survey_job(build_pipeline(plan, upscaler, job), order, job)
+            return split_result(job, range(first_pass.count), first_pass.frames, resumed, watch.read())
+        total = plan.output_frames(job.count_source_frames() or plan.info.frame_count_estimate)
         startup_s = 0.0
 
         def report(frames: int) -> None:
             nonlocal startup_s
             kept = count(job.segments)
-            size = forecast.whole_bytes(job.segments, total)
+            size = None if plan.split else forecast.whole_bytes(job.segments, total)
             elapsed_s = watch.read()
             if not isinstance(upscaler, ClipUpscaler):  # whose first frame comes with a whole clip
                 startup_s = startup_s or elapsed_s
@@ -183,7 +185,15 @@ def run_segments(
 
         with reporting_frames(upscaler, watch, progress, Progress(resumed, total, 0.0, resumed, resumed)) as pass_on:
             make_segments(plan, upscaler, job, report)
+        if job.indices is not None:
+            return split_result(job, job.indices, count(job.segments), resumed, watch.read())
         return job_result(plan, job, resumed, time.monotonic() - watch.read(), progress, complete)
+
+
+def split_result(job: Job, segments: range, frames: int, resumed: int, elapsed_s: float) -> Result:
+    job.check_sources()
+    result = Result(job.folder, frames, resumed, elapsed_s, (), Faults(), None)
+    return replace(result, segments=segments, finished_segments=len(job.segments))
 
 
 def reporting_frames(

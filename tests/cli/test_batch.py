@@ -23,8 +23,8 @@ from cli.web_ui.restoring import Start
 from cli.web_ui.serve import working
 from cli.web_ui.work import carry_out
 from osediff_video import Listener, Runner, Task, VideoOptions, find_sources, restore
-from osediff_video.job import image_result
 from osediff_video.options import quoting
+from osediff_video.run import image as image_job
 from osediff_video.sources import identity
 from osediff_video.workflow.batch.hours import Hours
 from osediff_video.workflow.batch.naming import has_namesake, separate_targets
@@ -295,18 +295,18 @@ def test_two_runs_on_one_folder_make_each_result_once(family, monkeypatch):
     write_photo(family / "a.png")
     write_clip(family / "b.mkv")
     second = []
-    writing_beside = image_result.writing_beside
+    writing_beside = image_job.writing_beside
 
     def start_second(*_):
         if not second:
             second.extend(restore(family, "out", model="none").items)
 
     def write_after_second(*arguments):
-        monkeypatch.setattr(image_result, "writing_beside", writing_beside)
+        monkeypatch.setattr(image_job, "writing_beside", writing_beside)
         restore(family / "a.png", "out", model="none")
         return writing_beside(*arguments)
 
-    monkeypatch.setattr(image_result, "writing_beside", write_after_second)
+    monkeypatch.setattr(image_job, "writing_beside", write_after_second)
     assert list_states(family, "out", progress=start_second) == {"a.png": "finished", "b.mkv": "done"}
     assert "another run is working" in second[1].summary
     assert list_results("out") == {"a.png", "b.mp4"}

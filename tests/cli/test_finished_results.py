@@ -22,12 +22,12 @@ from osediff_video.planning import presets
 from osediff_video.planning.order import Order
 from osediff_video.run import segments as missing_segments
 from osediff_video.sources.identity import stamp_of
-from osediff_video.workflow.cluster.split import plan_job
 from tests.cli.test_cli import run as command
 from tests.support.jobs import upscale_video
 from tests.support.media_files import write_video
 from tests.support.plain_resize import PlainResize
 from tests.support.released_jobs import record_as_released
+from tests.support.split_jobs import plan_job
 
 pytestmark = pytest.mark.integration
 

@@ -4,8 +4,7 @@ The library is replaced by recorders; what it does with a value is tested there.
 """
 
 import json
-from contextlib import suppress
-from dataclasses import replace
+from contextlib import contextmanager, suppress
 from fractions import Fraction
 from pathlib import Path
 from types import SimpleNamespace
@@ -15,8 +14,7 @@ import pytest
 
 from image_core.options.upscale import UpscaleOptions
 from osediff_video import Encoding, VideoOptions, option_specs
-from osediff_video.workflow.batch.images import ImageWork
-from osediff_video.workflow.batch.videos import VideoWork, load_job_model
+from osediff_video.workflow.batch.videos import VideoWork
 from tests.support.recorded_calls import OPTIONS, Row, difference, invoke, recorder
 
 MODEL_CALL, VIDEO, ENCODING = "load.options", "run.options", "run.encoding"
@@ -129,9 +127,7 @@ NOT_OF_PREVIEW = {"--output", "--overwrite"}
 def record_jobs(monkeypatch, calls):
     """End the runner's work on a video once it has its order and its model."""
     job = recorder(calls, "run", ("order", "upscaler"), ends=True)
-    monkeypatch.setattr(
-        VideoWork, "run", lambda work, _: job(work.task.order, load_job_model(work.task, work.models, print))
-    )
+    monkeypatch.setattr(VideoWork, "run", lambda work, _: job(work.task.order, work._load()))
 
 
 def record(monkeypatch, *words):
@@ -140,9 +136,6 @@ def record(monkeypatch, *words):
     load = recorder(calls, "load", ("model", "options"), result="the upscaler")
     monkeypatch.setattr("osediff_video.api.loading.load_upscaler", load)
     record_jobs(monkeypatch, calls)
-    for farm in ("split.plan_job", "split.make_range"):
-        of_farm = recorder(calls, "run", ("order", "upscaler", "segments"), ends=True)
-        monkeypatch.setattr(f"osediff_video.workflow.cluster.{farm}", of_farm)
     sample = ("source", "file", "upscaler", "encoding", "options", "at_s", "seconds", "progress")
     monkeypatch.setattr("osediff_video.workflow.preview.sample.make_sample", recorder(calls, "run", sample, ends=True))
     monkeypatch.setattr(
@@ -185,9 +178,9 @@ def test_every_shared_option_reaches_the_library(command, monkeypatch):
 @pytest.mark.usefixtures("here")
 def test_options_for_several_processes_reach_the_library(monkeypatch):
     before = record(monkeypatch, "upscale", "in.mkv", "--scale", "2", "--segments", "0-3")
-    assert before["run.segments"] == range(4) and before["run.mixed"] is False and not before["run.restart"]
+    assert before["run.split"] == (range(4), False) and not before["run.restart"]
     after = record(monkeypatch, "upscale", "in.mkv", "--scale", "2", "--segments", "7", "--allow-mixed")
-    assert difference(before, after) == {"run.segments": range(7, 8), "run.mixed": True}
+    assert difference(before, after) == {"run.split": (range(7, 8), True)}
     for words in (
         ["--allow-mixed"],
         ["--segments", "1", "--restart"],
@@ -364,12 +357,23 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
         monkeypatch.setattr("osediff_video.images.uncertainty_maps.write_map", write_map)
         write = recorder(calls, "write", ("target", "image"))
 
-        def write_result(work, done, result, _record):
-            write(work.task.target, result, overwrite=work.task.overwrite)
-            return replace(done, bytes=1)
+        @contextmanager
+        def writing_beside(target, image):
+            write(target, image)
+            yield target
 
-        monkeypatch.setattr(ImageWork, "_write", write_result)
+        def place_result(_part, target, _record, *, overwrite, **_):
+            calls["write.overwrite"] = overwrite
+            target.write_bytes(b"image")
+            written.append(target)
+            return []
+
+        written = []
+        monkeypatch.setattr("osediff_video.run.image.writing_beside", writing_beside)
+        monkeypatch.setattr("osediff_video.run.image.place_result", place_result)
         calls["said"] = invoke("image", "in.png", "--scale", "2", *words, code=0)
+        for target in written:
+            target.unlink()
         return {key: value for key, value in calls.items() if not isinstance(value, np.ndarray)}
 
     before = call()

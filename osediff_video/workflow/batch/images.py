@@ -1,30 +1,29 @@
 """Plan and make the result of one image."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
 from image_core.images import ImageArray, factor_between
 from image_core.options.upscale import Draws
-from image_core.reporting.activity import Activity, announce, doing, get_activity
-from image_core.upscalers.interface import Request, Upscaler
-from osediff_video.api.image import make_image_file
-from osediff_video.images import image_file
+from image_core.reporting.activity import Activity, doing, get_activity
+from image_core.upscalers.interface import Request, Size, Upscaler
+from osediff_video.images.image_file import read_image
 from osediff_video.images.restore import check_nothing_is_lost, check_size_fits
 from osediff_video.job.awake import staying_awake
-from osediff_video.job.finalize import copy_date
-from osediff_video.job.image_result import begin_image_record, check_unchanged, place_image
 from osediff_video.job.result_record import ResultRecord
 from osediff_video.job.stopwatch import Stopwatch
 from osediff_video.planning.output_format import output_size
 from osediff_video.planning.rough_size import estimate_image_bytes
+from osediff_video.run.image import run_image
 from osediff_video.types.progress import Progress
 from osediff_video.workflow.batch.listener import QUICK_IMAGE_S, Listener
 from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.planning import read_image_size
-from osediff_video.workflow.batch.records import Records, hash_task
-from osediff_video.workflow.batch.task import MADE_NOW, Outcome, Task
+from osediff_video.workflow.batch.records import Records
+from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
 from osediff_video.workflow.batch.verdicts import Verdicts
 
 LONGEST_UNCHECKED_PX = 8192  # every format holds it, and asking for the free memory takes longer than the plan
@@ -42,9 +41,10 @@ class ImageWork:
 
     def plan(self, estimate: bool, source_size: tuple[int, int]) -> Outcome:
         """Plan from the image's header, so that thousands take seconds. Only `strict` needs all of it."""
-        if self.task.video.strict:
-            self._read()
-        planned = self._describe(source_size if all(source_size) else read_image_size(self.task.source))
+        task = self.task
+        if task.video.strict:
+            check_nothing_is_lost(read_image(task.source), task.target, task.as_published is not None)
+        planned = self._describe(source_size if all(source_size) else read_image_size(task.source))
         if max(planned.size) > LONGEST_UNCHECKED_PX:
             check_size_fits(self.task.target, planned.size)
         if not estimate:
@@ -55,43 +55,33 @@ class ImageWork:
         return replace(planned, model=model.name, seconds=seconds)
 
     def run(self, progress: Callable[[Progress], None]) -> Outcome:
-        with staying_awake(self.listener.show_message), Stopwatch() as watch, doing("reading the image"):
-            return replace(self._make(watch, progress), seconds=watch.read())
-
-    def _make(self, watch: Stopwatch, progress: Callable[[Progress], None]) -> Outcome:
         task = self.task
-        record = begin_image_record(task.source)
-        file = self._read()
-        planned = self._describe((file.image.shape[0], file.image.shape[1]))
-        check_size_fits(task.target, planned.size)
-        self.listener.show_size(planned)
-        model = self._load()
-        planned = replace(planned, model=model.for_factor(factor_between(planned.source_size, planned.size)).name)
-        self.listener.show_start(planned)
-        announce("upscaling")
-        model.progress = partial(report_share, progress, get_activity(), watch, watch.read())
-        try:
-            result, notes = make_image_file(
-                model, file, task.source, task.target, planned.size, task.as_published, task.video.record
-            )
-        finally:
-            model.progress = lambda _: None
-        announce("writing the result")
-        check_unchanged(task.source, record)
-        size = result.image.shape[0], result.image.shape[1]
-        record = replace(record, settings=hash_task(task, model), has_user_code=model.has_user_code)
-        done = self._write(replace(planned, state=MADE_NOW, size=size, notes=tuple(notes)), result, record)
-        if task.uncertainty:
-            announce("measuring the uncertainty")
-            self.listener.show_message(write_uncertainty(model, file.model_input, result.image, *task.uncertainty))
-        return done
+        planned = Outcome(task, "planned")
 
-    def _read(self) -> image_file.ImageFile:
-        task = self.task
-        file = image_file.read_image(task.source)
-        if task.video.strict:
-            check_nothing_is_lost(file, task.target, task.as_published is not None)
-        return file
+        def load_model(source_size: Size, size: Size) -> Upscaler:
+            nonlocal planned
+            planned = self._describe(source_size)
+            self.listener.show_size(planned)
+            model = self._load()
+            planned = replace(planned, model=model.for_factor(factor_between(source_size, size)).name)
+            self.listener.show_start(planned)
+            model.progress = partial(report_share, progress, get_activity(), watch, watch.read())
+            cleanup.callback(setattr, model, "progress", lambda _: None)
+            return model
+
+        def complete(record: ResultRecord, written: Path, notes: Sequence[str]) -> ResultRecord:
+            return self.records.complete(planned, record, written, notes)
+
+        with staying_awake(self.listener.show_message), Stopwatch() as watch:
+            with ExitStack() as cleanup:
+                notes, file, image = run_image(task.order, load_model, task.as_published, complete)
+            if file is None or image is None:  # another run was quicker
+                return Outcome(task, MADE_EARLIER, notes=notes)
+            if task.uncertainty:
+                self.listener.show_message(write_uncertainty(self._load(), file.model_input, image, *task.uncertainty))
+            size = image.shape[0], image.shape[1]
+            size_bytes = task.target.stat().st_size
+            return replace(planned, state=MADE_NOW, size=size, notes=notes, bytes=size_bytes, seconds=watch.read())
 
     def _load(self) -> Upscaler:
         return self.models.load(self.task, self.listener.show_message)
@@ -102,18 +92,6 @@ class ImageWork:
         self.verdicts.check_source(task, factor_between(source_size, size))
         size_bytes = estimate_image_bytes(size, task.target)
         return Outcome(task, "planned", source_size=source_size, size=size, bytes=size_bytes)
-
-    def _write(self, done: Outcome, result: image_file.ImageFile, record: ResultRecord) -> Outcome:
-        task = self.task
-        notes = place_image(
-            task.target,
-            result,
-            task.overwrite,
-            record,
-            prepare=lambda part: copy_date(task.source, part) if task.video.keep_date else [],
-            complete=partial(self.records.complete, done),
-        )
-        return replace(done, notes=(*done.notes, *notes), bytes=task.target.stat().st_size)
 
 
 def report_share(
@@ -129,6 +107,7 @@ def report_share(
         progress(Progress(percent, 100, elapsed_s))
 
 
+@doing("measuring the uncertainty")
 def write_uncertainty(model: Upscaler, image: ImageArray, result: ImageArray, path: Path, draws: Draws) -> str:
     """Write a map and its overlay, and return a line on what they show. Raises OutputError or OutOfMemoryError."""
     from image_core.upscalers.uncertainty import measure_spread  # imports torch

@@ -14,9 +14,9 @@ import psutil
 from image_core.errors import MediaError, OseDiffError
 from osediff_video.files.suffixes import is_video
 from osediff_video.files.target import result_name
+from osediff_video.job.ending import is_made
 from osediff_video.job.folder import job_folder
 from osediff_video.job.result_store import find_record
-from osediff_video.media.file_tags import find_made
 from osediff_video.media.probe import probe
 from osediff_video.options.parsing import parse_size
 from osediff_video.options.video import VideoOptions
@@ -35,11 +35,6 @@ EXTRA = re.compile(
     re.IGNORECASE,
 )
 PART = re.compile(r"(?:[ _.-]+|(?<=[])}]))[(\[]?(?:cd|dvd|part|pt|dis[ck])[ _.-]*(?:\d+|[a-d])[)\]]?$", re.IGNORECASE)
-
-
-def is_made(path: Path) -> bool:
-    """Return whether this program made a video: it says so, or was recorded. Raises MediaError."""
-    return bool(find_made(path) or find_record(path))
 
 
 def look(source: Path, only_below: str | None) -> tuple[VideoInfo | None, str | None]:

@@ -9,9 +9,9 @@ from image_core.upscalers.interface import Upscaler
 from osediff_video.files.suffixes import PIPE
 from osediff_video.files.target import name_edited
 from osediff_video.job.ending import confirm_result, recognise
-from osediff_video.job.image_result import compare_image, hash_settings
-from osediff_video.job.result_record import OTHER_RESULT, ResultRecord
+from osediff_video.job.result_record import ResultRecord
 from osediff_video.job.result_store import find_record
+from osediff_video.run.image import is_image_finished
 from osediff_video.workflow.batch.task import MADE_EARLIER, Outcome, State, Task
 
 
@@ -41,13 +41,9 @@ class Records:
         record = find_record(task.target, [task.source]) if task.is_image else None  # a video's needs its plan
         if record is None:
             return None
-        model = load()
-        verdict = compare_image(record, task.source, hash_task(task, model), model.has_user_code)
-        if verdict == "finished":
+        if is_image_finished(record, task.order, load(), task.as_published):
             return Earlier(task.target, MADE_EARLIER, record=record)
-        if verdict == "outdated":
-            return Earlier(task.target, "planned")
-        return Earlier(task.target, "failed", OTHER_RESULT)
+        return Earlier(task.target, "planned")
 
     def confirm(self, task: Task, record: ResultRecord) -> None:
         """Do as `confirm_result` for what `find` has returned as finished. Raises OSError."""
@@ -61,13 +57,6 @@ class Records:
 def will_be_kept(target: Path) -> bool:
     """Return whether `overwrite` will probably move a file aside. Raises MediaError or OSError."""
     return target.exists() and recognise(target, exact=False) in ("edited", "foreign")
-
-
-def hash_task(task: Task, model: Upscaler) -> str:
-    """Return the settings of an image for its record; empty if that cannot hold them."""
-    if task.as_published or task.uncertainty:
-        return ""
-    return hash_settings(model, task.video.size, task.video.record, task.video.from_preset)
 
 
 def describe_replacement(earlier: Earlier) -> str:

@@ -1,9 +1,11 @@
 """Copy the files that describe a photograph or a video to its result: subtitles, XMP, Takeout's JSON, cameras' own."""
 
+import glob
 import os
 import re
 from contextlib import suppress
 from functools import lru_cache
+from itertools import chain
 from pathlib import Path
 from typing import NamedTuple
 
@@ -49,7 +51,6 @@ def copy_sidecars(source: Path, target: Path, is_video: bool, overwrite: bool = 
 
     overwrite: replace earlier copies, except those that were edited since.
     """
-    kept = target.with_stem(f"{target.stem} (edited)")
     for sidecar, name in find_sidecars(source, target, is_video).items():
         copy = target.with_name(name)
         if copy.exists() and (not overwrite or copy.samefile(sidecar) or is_newer(copy, sidecar)):
@@ -57,23 +58,25 @@ def copy_sidecars(source: Path, target: Path, is_video: bool, overwrite: bool = 
         data = sidecar.read_bytes()
         if sidecar.suffix.lower() == ".xmp":
             data = adapt_xmp(data, measure_change(source, target, is_video))
-        if copy.exists() and kept.exists() and copy.read_bytes() != data:  # it may belong to that file
+        if copy.exists() and copy.read_bytes() != data and (kept := find_moved(target)):  # it may belong to that file
             copy.rename(add_number(copy.with_name(name.replace(target.stem, kept.stem, 1)), os.path.lexists))
         write_copy(copy, data, sidecar)
 
 
+def find_moved(target: Path) -> Path | None:
+    """Return the file that was moved aside last to make way for a result."""
+    moved = target.parent.glob(f"{glob.escape(target.stem)} (edited)*{target.suffix}")
+    return max(moved, key=os.path.getctime, default=None)
+
+
 def copy_subtitles(source: Path, target: Path) -> None:
     """Copy the subtitles beside a video to the name of its result; what is there already stays. Raises OSError."""
-    for path in list_subtitles(source.parent, source.parent.stat().st_mtime_ns):
-        if path.name.startswith(f"{source.stem}."):
-            copy = target.with_name(target.stem + path.name.removeprefix(source.stem))
-            if not copy.exists():
+    names = list_candidates(source.parent, source.parent.stat().st_mtime_ns)
+    for name in chain.from_iterable(names.values()):
+        if name.startswith(f"{source.stem}.") and name.lower().endswith(SUBTITLES):
+            copy = target.with_name(target.stem + name.removeprefix(source.stem))
+            if not copy.exists() and (path := source.with_name(name)).is_file():
                 write_copy(copy, path.read_bytes(), path)
-
-
-@lru_cache(8)
-def list_subtitles(folder: Path, modified_ns: int) -> list[Path]:  # noqa: ARG001 - part of the key
-    return [path for path in sorted(folder.iterdir()) if path.suffix.lower() in SUBTITLES and path.is_file()]
 
 
 def is_newer(copy: Path, original: Path) -> bool:
@@ -137,7 +140,7 @@ def list_candidates(folder: Path, modified_ns: int) -> dict[str, list[str]]:  # 
     """Return the names in a folder that sidecars may have, by their lower case."""
     names: dict[str, list[str]] = {}
     for name in os.listdir(folder):  # noqa: PTH208
-        if name.lower().endswith((".xmp", ".json", APPLE_EDITS, *OF_CAMERAS)):
+        if name.lower().endswith((".xmp", ".json", APPLE_EDITS, *OF_CAMERAS, *SUBTITLES)):
             names.setdefault(name.lower(), []).append(name)
     return names
 

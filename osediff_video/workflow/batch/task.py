@@ -1,6 +1,6 @@
 """Describe one file of a batch, and what became of it. Imports no heavy library."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, Literal
 
@@ -9,7 +9,7 @@ from image_core.options.upscale import AsPublished, Draws, UpscaleOptions
 from osediff_video.files.suffixes import split_pattern
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
-from osediff_video.planning.order import Order
+from osediff_video.planning.order import Order, Split
 
 if TYPE_CHECKING:
     from image_core.upscalers.interface import Upscaler
@@ -37,6 +37,7 @@ class Task:
     skip: a reason to leave the source alone.
     planned_s: the estimate of its plan, which the job reports until it has measured its rate.
     derived: names of options that a program has chosen, and the user has not; the model's objections are not raised.
+    split: what `plan` or `--segments` does of the job; None is all of it.
     """
 
     source: Path
@@ -56,6 +57,7 @@ class Task:
     skip: str = ""
     planned_s: float = 0.0
     derived: frozenset[str] = frozenset()
+    split: Split | None = None
 
     def __post_init__(self) -> None:
         for name in ("source", "target", "options", "video", "encoding"):
@@ -73,9 +75,12 @@ class Task:
 
     @property
     def order(self) -> Order:
-        """Return the task as the job of a video takes it."""
+        """Return the task as its job takes it."""
+        video = replace(self.video, uncertainty=str(self.uncertainty[0])) if self.uncertainty else self.video
         scale = self.options.scale
-        return Order(self.source, self.target, scale, self.encoding, self.video, self.overwrite, self.restart)
+        return Order(
+            self.source, self.target, scale, self.encoding, video, self.overwrite, self.restart, split=self.split
+        )
 
 
 @dataclass(frozen=True)

@@ -13,7 +13,7 @@ from osediff_video.job.folder import unfinished_frames
 from osediff_video.job.manifest import build_manifest
 from osediff_video.job.result_record import ResultRecord
 from osediff_video.planning.plan import VideoPlan, deciding_factor, plan_opened
-from osediff_video.planning.room import check_file_size, warn_of_room
+from osediff_video.planning.room import check_file_size
 from osediff_video.planning.rough_size import estimate_sequence, estimate_video_bytes
 from osediff_video.run.video import Result, find_finished, run_video
 from osediff_video.stages.clips import describe_clips
@@ -92,29 +92,17 @@ class VideoWork:
         return judge_result(planned, result)
 
     def _load(self) -> Upscaler:
-        return load_job_model(self.task, self.models, self.listener.show_message)
+        """Return the model with the precision and the engine that the task's unfinished work began with."""
+        report = self.listener.show_message
+        backend = resume.resumed_backend(self.task.order, self.models.load(self.task, report), self.models.backend)
+        return self.models.load(self.task, report, **backend)
 
 
-def describe_plan(task: Task, plan: VideoPlan, upscaler: Upscaler | None = None) -> Outcome:
-    """Return a task as planned, with the model that an upscaler takes for it."""
-    model = resume.choose_job_model(plan, upscaler).name if upscaler else ""
+def describe_plan(task: Task, plan: VideoPlan) -> Outcome:
+    """Return a task as planned."""
     source_size = plan.info.height, plan.info.width
     size = plan.height, plan.width
-    size_bytes = estimate_video_bytes(plan)
-    return Outcome(task, "planned", model=model, source_size=source_size, size=size, bytes=size_bytes, plan=plan)
-
-
-def announce_split_job(listener: Listener, task: Task, plan: VideoPlan, upscaler: Upscaler | None = None) -> None:
-    """Report the start of a job that other processes compute, and warn of a small disk, which they do not watch."""
-    listener.show_start(describe_plan(task, plan, upscaler))
-    if warning := warn_of_room(plan):
-        listener.show_message(f"warning: {warning}")
-
-
-def load_job_model(task: Task, models: ModelCache, report: Callable[[str], None]) -> Upscaler:
-    """Return a task's model, with the precision and the engine that its unfinished work began with."""
-    backend = resume.resumed_backend(task.order, models.load(task, report), models.backend)
-    return models.load(task, report, **backend)
+    return Outcome(task, "planned", source_size=source_size, size=size, bytes=estimate_video_bytes(plan), plan=plan)
 
 
 def judge_result(planned: Outcome, result: Result) -> Outcome:

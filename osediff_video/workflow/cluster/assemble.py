@@ -8,7 +8,7 @@ from pathlib import Path
 from image_core.errors import OutputError
 from osediff_video.files.suffixes import split_pattern
 from osediff_video.job.awake import staying_awake
-from osediff_video.job.begin import as_begun, find_earlier
+from osediff_video.job.begin import as_begun
 from osediff_video.job.ending import holds_job_of, remove_remains
 from osediff_video.job.finalize import count
 from osediff_video.job.first_pass import read_first_pass
@@ -33,19 +33,17 @@ def assemble_job(
     """
     started = time.monotonic()
     target, _ = split_pattern(target)
-    first_pass = read_first_pass(job_folder(target))
-    if first_pass is None:
-        if finished := find_record(target):
-            remove_remains(finished, target)
-            return recall_result(target, finished)
-        raise OutputError(
-            f"{job_folder(target)}: holds no planned job; run osediff-video plan, and upscale with --segments, first"
-        )
-    order = replace(first_pass.order, source=source or first_pass.order.source, overwrite=overwrite)
-    earlier = find_earlier(order)
-    if earlier and holds_job_of(job_folder(target), earlier):  # a kill came after the rename
-        remove_remains(earlier, target)
+    folder = job_folder(target)
+    first_pass = read_first_pass(folder)
+    earlier = find_record(target)
+    if earlier and (first_pass is None or (not overwrite and holds_job_of(folder, earlier))):
+        remove_remains(earlier, target)  # a kill may have come after the rename
         return recall_result(target, earlier)
+    if first_pass is None:
+        raise OutputError(f"{folder}: holds no planned job; run osediff-video plan, and upscale with --segments, first")
+    source = source or first_pass.order.source
+    is_outdated = earlier is not None and earlier.compare([source], has_settings=False) == "outdated"
+    order = replace(first_pass.order, source=source, overwrite=overwrite or is_outdated)
     plan = plan_video(as_begun(order))
     with staying_awake(), Job(plan.target, plan.sources, None) as job:
         assert job.first_pass is not None

@@ -12,11 +12,12 @@ from image_core.errors import OseDiffError, OutputError
 from osediff_video.job.gaps import repair_earlier_job
 from osediff_video.job.manifest import Manifest
 from osediff_video.job.stopwatch import Stopwatch
+from osediff_video.planning.room import warn_of_room
 from osediff_video.run.video import Result
 from osediff_video.types.progress import Progress
 from osediff_video.workflow.batch.runner import Runner
 from osediff_video.workflow.batch.task import Outcome
-from osediff_video.workflow.batch.videos import announce_split_job, describe_plan, judge_result
+from osediff_video.workflow.batch.videos import describe_plan, judge_result
 from osediff_video.workflow.cluster.board import Board, Piece, choose_run_length
 from osediff_video.workflow.cluster.incoming import Incoming, expect
 from osediff_video.workflow.cluster.machines import Machines
@@ -190,7 +191,9 @@ class Driver:
             self.conclude(video, result)
             self.end(number)
             return
-        announce_split_job(self.listener, video.task, video.plan)
+        self.listener.show_start(describe_plan(video.task, video.plan))
+        if warning := warn_of_room(video.plan):
+            self.listener.show_message(f"warning: {warning}")
         job = self.held.enter_context(video.open(manifest))
         repair_earlier_job(video.plan, job)
         for note in job.notes:

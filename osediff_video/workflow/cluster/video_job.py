@@ -8,7 +8,6 @@ from typing import Any
 
 from image_core.errors import OutputError
 from image_core.storage.files import sha256
-from osediff_video.files.suffixes import PIPE
 from osediff_video.files.target import create_folder
 from osediff_video.job.begin import plan_run
 from osediff_video.job.ending import confirm_result
@@ -16,13 +15,13 @@ from osediff_video.job.finalize import count
 from osediff_video.job.first_pass import FirstPass, read_first_pass
 from osediff_video.job.folder import Job, job_folder
 from osediff_video.job.manifest import Manifest
-from osediff_video.job.other_container import take_over
+from osediff_video.job.other_container import open_job
 from osediff_video.job.record import read_record
 from osediff_video.job.result_record import ResultRecord
 from osediff_video.job.resume import recorded_backend
 from osediff_video.media.writing.segment import adopt_segment
 from osediff_video.options.video import VideoOptions
-from osediff_video.planning.order import Order
+from osediff_video.planning.order import Order, Split
 from osediff_video.planning.plan import VideoPlan, get_detected
 from osediff_video.run.video import Result, find_finished, job_result
 from osediff_video.types.progress import Progress
@@ -84,11 +83,7 @@ class VideoJob:
 
     def open(self, manifest: Manifest) -> Job:
         """Return the job as a context, now that it is known what decides its bits."""
-        if not self.plan.restart:
-            take_over(self.plan.target, self.plan.sources, manifest, upgraded=False)
-        self.opened = Job(
-            self.plan.target, self.plan.sources, manifest, restart=self.plan.restart, mixed=self.remote.mixed
-        )
+        self.opened = open_job(self.plan, manifest)
         return self.opened
 
     def take_first_pass(self, files: Files) -> None:
@@ -130,9 +125,7 @@ class VideoJob:
 
 def plan_video_job(task: Task, settings: FarmOptions) -> VideoJob:
     """Plan a video before anything is started. Raises OSError, MediaError or OutputError where it cannot be made."""
-    order = task.order
-    if PIPE in (order.source, order.target):
-        raise OutputError("several workers need a file as input and as output, not a pipe")
+    order = replace(task.order, split=Split(mixed=settings.mixed))
     if task.creates_folder:
         create_folder(task.place.parent)
     plan, finished = plan_run(order)

@@ -28,17 +28,15 @@ from image_core.storage.reading import read_input
 from image_core.storage.sealed import read_sealed
 from image_core.upscalers.clips import ClipUpscaler
 from osediff_video.api import load_upscaler
-from osediff_video.job.finalize import count as count_frames
 from osediff_video.job.folder import job_folder
 from osediff_video.job.manifest import Manifest, build_manifest, describe_computation
 from osediff_video.job.ownership import OUR_NAME
 from osediff_video.job.resume import backend_changes, choose_job_model
 from osediff_video.media.writing.segment import load_segment, segment_file
-from osediff_video.planning.order import Order
+from osediff_video.planning.order import Order, Split
 from osediff_video.planning.plan import VideoPlan, plan_video
-from osediff_video.run.segments import make_segments
+from osediff_video.run.video import run_segments
 from osediff_video.workflow.cluster.shipping import Shelf
-from osediff_video.workflow.cluster.split import open_job, plan_job
 
 CHUNK_BYTES = 8 << 20
 """Of a file on its way: with a few of them for each worker, memory does not depend on the size of segments."""
@@ -172,11 +170,10 @@ class Worker:
         return replace(order, target=folder / order.target.name)
 
     def first_pass(self, video: RemoteVideo) -> Files:
-        """Plan a video as `plan_job` does and return the files of the plan. Raises OseDiffError."""
+        """Survey a video as `plan` does, and return the files of its job. Raises OseDiffError."""
         with tempfile.TemporaryDirectory(dir=self.scratch) as folder:
-            order = self.order_of(video, Path(folder))
-            plan_job(order, self.upscaler_for(video), room=False)
-            return files_in(job_folder(order.target))
+            plan = replace(self.plan(video), target=Path(folder) / video.order.target.name, split=Split())
+            return files_in(run_segments(plan, self.upscaler_for(video), lambda _: None).target)
 
     def make(self, video: RemoteVideo, files: Files, index: int, count: int = 1) -> Iterator[Any]:
         """Make `count` consecutive segments, and send each when it is finished.
@@ -185,16 +182,16 @@ class Worker:
         OseDiffError or OSError.
         """
         segments = range(index, index + count)
+        split = Split(segments, video.mixed)
         with tempfile.TemporaryDirectory(dir=self.scratch) as name:
-            plan = replace(self.plan(video), target=Path(name) / video.order.target.name)
+            plan = replace(self.plan(video), target=Path(name) / video.order.target.name, split=split)
             folder = job_folder(plan.target)
             folder.mkdir(mode=0o700)
             for file, content in files.items():
                 (folder / file).write_bytes(content)
 
             def work(tell: Callable[[int], None]) -> None:
-                with open_job(plan, self.upscaler_for(video), segments, video.mixed) as (job_plan, model, job):
-                    make_segments(job_plan, model, job, lambda frames: tell(count_frames(job.segments) + frames))
+                run_segments(plan, self.upscaler_for(video), lambda state: tell(state.frames))
 
             unsent = deque(segments)
             sent_frames = 0

@@ -23,7 +23,7 @@ from osediff_video.images.conversion import choose_background, convert_picture, 
 from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import wrap_frame
 from osediff_video.images.record import Record, describe
-from osediff_video.job.image_result import place_image
+from osediff_video.job.ending import place_image
 from osediff_video.options.parsing import parse_crop, to_fraction
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.output_format import square_size

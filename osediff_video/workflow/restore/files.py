@@ -10,16 +10,15 @@ from pathlib import Path
 
 from PIL import Image
 
-from image_core.errors import MediaError
 from image_core.options.arguments import AnyPath, check_arguments
 from osediff_video.api.loading import as_path
 from osediff_video.files.suffixes import HEIC_IMAGES, IMAGES, WRITABLE_IMAGES
 from osediff_video.files.target import add_number
+from osediff_video.job.ending import is_made
 from osediff_video.sources.animation import is_animation
 from osediff_video.sources.folder import natural_order
 from osediff_video.sources.frame_headers import read_header
 from osediff_video.sources.kinds import MORE_IMAGES, kind_of, list_visible, read_head, without_litter
-from osediff_video.workflow.batch.library import is_made
 from osediff_video.workflow.batch.restore_item import Kind, RestoreItem
 from osediff_video.workflow.batch.walk import Found, walk
 from osediff_video.workflow.restore.records import find_in_output
@@ -90,7 +89,7 @@ def list_items(path: Path, base: Path, output: Path) -> Iterator[RestoreItem]:
         elif kind == "other":
             if source == path:
                 yield replace(item, state="skipped", summary="neither a video nor a photograph")
-        elif source != path and is_result(source, kind):
+        elif source != path and (read_header(source).is_result if kind == "photo" else is_made(source)):
             yield replace(item, kind=kind, state="skipped", summary=OWN_RESULT)
         else:
             yield replace(item, kind=kind)
@@ -107,15 +106,6 @@ def classify_file(path: Path, kind: str) -> Kind:
             with Image.open(path) as image:
                 return "video" if getattr(image, "is_animated", False) else "photo"
     return "photo" if kind == "image" else "video"
-
-
-def is_result(path: Path, kind: Kind) -> bool:
-    """Return whether this program made a file."""
-    if kind == "photo":
-        return read_header(path).is_result
-    with suppress(MediaError):  # planning names the file
-        return is_made(path)
-    return False
 
 
 def name_result(path: Path, kind: Kind) -> str:

@@ -9,6 +9,7 @@ from pathlib import Path
 from osediff_video.job.result_record import Restored, ResultRecord
 from osediff_video.job.result_store import RECORD, REPORT_FOLDER, locate_part, read_restore_record, store_in_output
 from osediff_video.options.model_labels import label_model
+from osediff_video.workflow.batch.restore_item import RestoreItem
 
 BEFORE = "before.jpg"
 AFTER = "after.jpg"
@@ -27,6 +28,26 @@ def label_used_model(restored: Restored) -> str:
     """Return the model as people see it; "standard" may have stood for another."""
     asked, _, used = restored.model.partition(", ")
     return label_model(used if used and asked == "standard" else asked)
+
+
+def recall_choice(item: RestoreItem, record: ResultRecord) -> RestoreItem:
+    """Return an item with what was found in its source and chosen for its result."""
+    restored = get_restored(record)
+    return replace(
+        item,
+        summary=restored.summary,
+        findings=tuple(restored.findings),
+        model=restored.model_name,
+        preset=restored.preset,
+        settings=restored.settings,
+    )
+
+
+def recall_notes(item: RestoreItem, record: ResultRecord) -> RestoreItem:
+    """Return an item with what is known only once its result is made."""
+    restored = get_restored(record)
+    suggestions = tuple((option, reason) for option, reason in restored.suggestions)
+    return replace(item, suggestions=suggestions, notes=tuple(restored.notes), duration_s=restored.duration_s)
 
 
 def move_record(output: Path, record: ResultRecord, target: Path) -> ResultRecord:

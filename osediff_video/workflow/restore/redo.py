@@ -1,6 +1,6 @@
 """Build and read the `restore` command that makes one result again."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from os.path import relpath
 from pathlib import Path
@@ -18,13 +18,15 @@ ORIGINALS = "ORIGINALS"
 """Stands in the report for the folder that was named, whose place the output folder must not tell."""
 
 
-def build_redo(item: RestoreItem, output: Path, options: Sequence[str]) -> tuple[str, ...]:
+def build_command(source: str, output: str, root: str | None, options: Iterable[str]) -> tuple[str, ...]:
     """Return the command for one source. output: the output folder, or a result in it."""
-    words = ["osediff-video", "restore", str(item.source), "-o", str(output)]
+    with_root = ["--root", root] if root else []
+    return "osediff-video", "restore", source, "-o", output, *with_root, *options, "--overwrite"
+
+
+def build_redo(item: RestoreItem, output: Path, options: Sequence[str]) -> tuple[str, ...]:
     root = find_root(item)
-    if root != item.source.parent:
-        words += ["--root", str(root)]
-    return *words, *options, "--overwrite"
+    return build_command(str(item.source), str(output), None if root == item.source.parent else str(root), options)
 
 
 def has_root(redo: Sequence[str]) -> bool:
@@ -57,7 +59,5 @@ def protect_path(path: str) -> str:
 
 def build_report_command(source_path: str, target: str, options: Sequence[str]) -> tuple[str, ...]:
     """Return the command for one source, for use in the output folder. source_path: below `ORIGINALS`."""
-    words = ["osediff-video", "restore", f"{ORIGINALS}/{source_path}", "-o", protect_path(target)]
-    if "/" in source_path:
-        words += ["--root", ORIGINALS]
-    return *words, *map(hide_folders, options), "--overwrite"
+    root = ORIGINALS if "/" in source_path else None
+    return build_command(f"{ORIGINALS}/{source_path}", protect_path(target), root, map(hide_folders, options))

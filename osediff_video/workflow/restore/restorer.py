@@ -2,8 +2,7 @@
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
-from datetime import timedelta
+from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
 from typing import Any
@@ -12,13 +11,11 @@ from image_core.errors import OseDiffError
 from image_core.options.arguments import AnyPath, check_arguments
 from image_core.options.upscale import Engine, Precision
 from image_core.upscalers.interface import Upscaler
-from osediff_video.job.result_record import ResultRecord
 from osediff_video.job.result_store import locate_part
 from osediff_video.media.probe import probe
 from osediff_video.planning.presets import read_preset
 from osediff_video.planning.room import check_disk
 from osediff_video.types.progress import Progress
-from osediff_video.workflow.batch.hours import Hours
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.planning import read_image_size
@@ -28,6 +25,7 @@ from osediff_video.workflow.batch.sidecars import check_sidecars, copy_sidecars
 from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
 from osediff_video.workflow.restore import records
 from osediff_video.workflow.restore import report as page
+from osediff_video.workflow.restore.callbacks import Callbacks
 from osediff_video.workflow.restore.choice import Choice, drop_decided
 from osediff_video.workflow.restore.earlier import FolderRecords, RestoreTask, suggest_for_photo
 from osediff_video.workflow.restore.files import make_absolute
@@ -36,33 +34,6 @@ from osediff_video.workflow.restore.pictures import write_pictures
 from osediff_video.workflow.restore.redo import build_redo
 from osediff_video.workflow.restore.settings import NO_PRESET, Settings
 from osediff_video.workflow.restore.videos import choose_for_video, list_losses
-
-
-@dataclass
-class Callbacks(Listener):
-    """Pass the runner's events on to the listener and the functions of a caller."""
-
-    listener: Listener
-    report: Callable[[str], None] | None
-    progress: Callable[[RestoreItem, Progress], None] | None = None
-    ended: Callable[[Outcome], None] = lambda _: None
-
-    def show_message(self, message: str) -> None:
-        self.listener.show_message(message)
-        if self.report:
-            self.report(message)
-
-    def show_progress(self, task: Task, progress: Progress) -> None:
-        self.listener.show_progress(task, progress)
-        if self.progress and isinstance(task, RestoreTask):
-            self.progress(task.item, progress)
-
-    def show_pause(self, hours: Hours, left: int, seconds: float | None) -> None:
-        about = f", about {timedelta(seconds=round(seconds))} of work" if seconds else ""
-        self.show_message(f"waiting: --between {hours}; {left} left{about}")
-
-    def show_outcome(self, outcome: Outcome) -> None:
-        self.ended(outcome)
 
 
 class Restorer:
@@ -234,7 +205,7 @@ class Restorer:
             return self._apply(item, describe_failure(task, error))
         try:
             if record := records.find_in_output(self.output, task.target):
-                item = recall_notes(item, record)
+                item = records.recall_notes(item, record)
             self._write_pictures(task, item.duration_s, is_new)
             item = replace(item, state=outcome.state, seconds=outcome.seconds, bytes=task.target.stat().st_size)
         except FILE_ERRORS as error:
@@ -305,7 +276,7 @@ class Restorer:
             if (outcome.has_result or outcome.is_blocked) and (record := self.records.match(outcome.task).record):
                 item = replace(item, followed=tuple(records.get_restored(record).corrections))
                 if outcome.has_result:
-                    item = recall_choice(recall_notes(item, record), record)
+                    item = records.recall_choice(records.recall_notes(item, record), record)
                 if outcome.state == MADE_EARLIER:
                     return replace(item, state=MADE_EARLIER)
         reason = outcome.reason.removeprefix(f"{item.source}: ")
@@ -344,26 +315,6 @@ class Restorer:
             bytes=planned.bytes,
             replaces=planned.reason,
         )
-
-
-def recall_choice(item: RestoreItem, record: ResultRecord) -> RestoreItem:
-    """Return an item with what was found in its source and chosen for its result."""
-    restored = records.get_restored(record)
-    return replace(
-        item,
-        summary=restored.summary,
-        findings=tuple(restored.findings),
-        model=restored.model_name,
-        preset=restored.preset,
-        settings=restored.settings,
-    )
-
-
-def recall_notes(item: RestoreItem, record: ResultRecord) -> RestoreItem:
-    """Return an item with what is known only once its result is made."""
-    restored = records.get_restored(record)
-    suggestions = tuple((option, reason) for option, reason in restored.suggestions)
-    return replace(item, suggestions=suggestions, notes=tuple(restored.notes), duration_s=restored.duration_s)
 
 
 def read_settings(item: RestoreItem) -> Settings:

@@ -21,12 +21,12 @@ from osediff_video.planning.plan import plan_video
 from osediff_video.sources.folder import FolderSource
 from osediff_video.sources.kinds import kind_of
 from osediff_video.workflow.cluster.assemble import assemble_job
-from osediff_video.workflow.cluster.split import make_range, plan_job
 from tests.osediff_video.job.test_job import content, stopped_copy
 from tests.support import odd_clocks, woven
 from tests.support.jobs import upscale_video
 from tests.support.media_files import copy, sample_image, write_video
 from tests.support.plain_resize import PlainResize
+from tests.support.split_jobs import make_range, plan_job
 
 LOSSLESS = Encoding("ffv1")
 RATE = Fraction(6)
@@ -181,7 +181,7 @@ def test_assemble_refuses_a_gap_and_the_job_heals(video, undisturbed, tmp_path, 
 
     def run_all(failing=None):
         with skipping(LOST, lambda: failing == "first pass"):
-            count = plan_job(order, PlainResize()).segments
+            count = len(plan_job(order, PlainResize()).segments)
         for index in range(count):
             with skipping(LOST, lambda index=index: failing == "worker" and index == 2):
                 make_range(order, PlainResize(), range(index, index + 1))

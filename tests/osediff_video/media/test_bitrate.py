@@ -17,11 +17,11 @@ from osediff_video.media.writing.segment import Segment
 from osediff_video.planning.order import Order
 from osediff_video.run.measured_estimate import SizeForecast
 from osediff_video.workflow.cluster.assemble import assemble_job
-from osediff_video.workflow.cluster.split import plan_job
 from tests.osediff_video.media.test_delivery import still_scene
 from tests.support.jobs import upscale_video
 from tests.support.media_files import copy, info
 from tests.support.plain_resize import PlainResize
+from tests.support.split_jobs import plan_job
 
 pytestmark = pytest.mark.integration
 
@@ -85,7 +85,7 @@ def test_assemble_takes_the_bitrate_of_the_latest_plan(tmp_path, source):
     order = Order(source, tmp_path / "out.mkv", 1, Encoding(bitrate="12k"), OFF)
     upscale_without_final_encode(source, order.target, order.encoding)
     plan_job(order, PlainResize(1))
-    assert plan_job(replace(order, encoding=Encoding(bitrate="24k")), PlainResize(1)).finished == 2
+    assert plan_job(replace(order, encoding=Encoding(bitrate="24k")), PlainResize(1)).finished_segments == 2
     assert bitrate_of(assemble_job(order.target).target) == pytest.approx(24_000, rel=0.1)
 
 

@@ -14,11 +14,11 @@ from osediff_video.planning.order import Order
 from osediff_video.sources.detected import Detected
 from osediff_video.sources.open import open_source
 from osediff_video.workflow.cluster.assemble import assemble_job
-from osediff_video.workflow.cluster.split import make_range, plan_job
 from tests.osediff_video.media.test_fields import images_of
 from tests.support.media_files import copy, write_video
 from tests.support.plain_resize import PlainResize
 from tests.support.released_jobs import rewrite_job
+from tests.support.split_jobs import make_range, plan_job
 from tests.support.woven import HEIGHT, WIDTH, as_video, moments
 
 pytestmark = pytest.mark.integration
@@ -117,7 +117,7 @@ def test_combs_in_a_capture_that_repeats_each_frame_are_removed(tmp_path):
 def plan_as_released(source, target, detected, **options):
     """Plan a job as 0.5.0 did, whose detection may have decided otherwise than today's."""
     order = Order(source, target, 1, Encoding("ffv1"), VideoOptions(temporal="off", **options), detected=detected)
-    rewrite_job(plan_job(order, PlainResize(1)).folder, "0.5.0")
+    rewrite_job(plan_job(order, PlainResize(1)).target, "0.5.0")
 
 
 DECISIONS = {

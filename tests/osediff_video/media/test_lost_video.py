@@ -18,11 +18,11 @@ from osediff_video.run.processes import pool
 from osediff_video.sources.open import open_source
 from osediff_video.types import Faults
 from osediff_video.workflow.cluster.assemble import assemble_job
-from osediff_video.workflow.cluster.split import make_range, plan_job
 from tests.osediff_video.job.test_coverage import skipping
 from tests.osediff_video.job.test_job import stopped_copy
 from tests.support.media_files import copy, sample_image, write_video
 from tests.support.plain_resize import PlainResize
+from tests.support.split_jobs import make_range, plan_job
 
 LOSSLESS = Encoding("ffv1")
 NOISE = list(np.random.default_rng(0).integers(0, 255, (10, 48, 64, 3), np.uint8))
@@ -195,7 +195,7 @@ def test_every_kind_of_job_reports_the_same_loss(encode, tmp_path, monkeypatch, 
     stopped_copy(source, tmp_path / "resumed.mkv", 420, LOSSLESS, deinterlace="off")
     resumed = copy(source, tmp_path / "resumed.mkv", LOSSLESS, deinterlace="off")
     order = Order(source, tmp_path / "split.mkv", 1, LOSSLESS, options)
-    make_range(order, PlainResize(), range(plan_job(order, PlainResize()).segments))
+    make_range(order, PlainResize(), plan_job(order, PlainResize()).segments)
     split = assemble_job(order.target)
     monkeypatch.setattr(pool, "count_processes", lambda *_: 2)
     shared = api.upscale(source, tmp_path / "shared.mkv", model="none", scale=1, video=options, encoding=LOSSLESS)

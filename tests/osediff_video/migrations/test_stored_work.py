@@ -27,11 +27,11 @@ from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
 from osediff_video.run import segments as missing_segments
-from osediff_video.workflow.cluster.split import plan_job
 from tests.support.jobs import upscale_video
 from tests.support.media_files import read, write_video
 from tests.support.plain_resize import PlainResize
 from tests.support.released_jobs import read_files, read_recorded, record_as_released, rewrite_job
+from tests.support.split_jobs import plan_job
 from tests.support.woven import as_video, moments, write_woven
 
 pytestmark = pytest.mark.integration

@@ -25,10 +25,10 @@ from osediff_video.planning.order import Order
 from osediff_video.planning.plan import plan_video
 from osediff_video.sources.bookmarks import Bookmarks
 from osediff_video.workflow.cluster.assemble import assemble_job
-from osediff_video.workflow.cluster.split import make_range, plan_job
 from tests.cli.test_cli import run
 from tests.support.jobs import upscale_video
 from tests.support.media_files import packets
+from tests.support.split_jobs import make_range, plan_job
 from tests.support.tiny_compact import pan, write_clip, write_model, write_restoration_model
 from tests.support.tiny_lite import write_plain
 

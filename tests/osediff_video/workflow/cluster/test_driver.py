@@ -380,13 +380,13 @@ def test_a_model_that_no_machine_has_ends_the_batch(run, monkeypatch):
 
 
 def test_shipped_inputs_need_no_shared_storage(run, whole, tmp_path, monkeypatch):
-    make, opened = worker.open_job, []
+    make, opened = worker.run_segments, []
 
     def seen(plan, *rest, **named):
         opened.extend([plan.path, Path(plan.options.cuts)])
         return make(plan, *rest, **named)
 
-    monkeypatch.setattr(worker, "open_job", seen)
+    monkeypatch.setattr(worker, "run_segments", seen)
     monkeypatch.chdir(tmp_path)
     Path("cuts.txt").write_text("2\n")
     run("a.mkv", settings=FarmOptions(cluster="auto", ship_input=True), options=replace(QUICK, cuts="./cuts.txt"))

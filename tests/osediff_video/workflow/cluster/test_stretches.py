@@ -21,10 +21,10 @@ from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
 from osediff_video.stages.temporal.blend import Blend
 from osediff_video.workflow.cluster.assemble import assemble_job
-from osediff_video.workflow.cluster.split import make_range, plan_job
 from tests.support.jobs import upscale_video
 from tests.support.media_files import packets, write_video
 from tests.support.plain_resize import PlainResize
+from tests.support.split_jobs import make_range, plan_job
 from tests.support.tiny_lite import upscaler
 
 pytestmark = pytest.mark.integration
@@ -80,7 +80,7 @@ def everything(path):
 
 def by_stretches(source, target, model, stretches, options, encoding=EXACT):
     planned = plan_job(Order(source, target, 2, encoding, options), model())
-    assert (planned.frames, planned.segments) == (FRAMES, 4)
+    assert (planned.frames, planned.segments) == (FRAMES, range(4))
     for words in stretches:
         make_range(Order(source, target, 2, encoding, options), model(), parse_segments(words))
     return assemble_job(target)

@@ -1,0 +1,120 @@
+"""Run an image as a job: find that it is finished, or upscale it and write the result with its record."""
+
+import hashlib
+import json
+from collections.abc import Callable
+from typing import NamedTuple, cast
+
+from image_core.bundle import read_bundle
+from image_core.errors import ImageError
+from image_core.images import ImageArray
+from image_core.models.catalogue import EMBEDDED, find_model
+from image_core.models.identity import weights_digest
+from image_core.options.upscale import AsPublished, UpscaleOptions
+from image_core.reporting.activity import announce, doing
+from image_core.upscalers.auto import AutoUpscaler
+from image_core.upscalers.interface import Size, Upscaler
+from osediff_video.chain import list_image_stages
+from osediff_video.files.target import check_image_target
+from osediff_video.images.image_file import ImageFile, read_image, writing_beside
+from osediff_video.images.restore import check_nothing_is_lost, check_size_fits, restore_file
+from osediff_video.job.content import describe_source
+from osediff_video.job.ending import CompleteRecord, confirm_result, copy_date, is_finished, place_result
+from osediff_video.job.result_record import ResultRecord
+from osediff_video.job.result_store import find_record
+from osediff_video.migrations.weights import SHIPPED
+from osediff_video.planning.order import Order
+from osediff_video.planning.output_format import output_size
+from osediff_video.planning.presets import read_preset
+from osediff_video.sources.identity import hash_files, stamp_of
+
+DEFAULTS = UpscaleOptions()
+
+
+class ImageResult(NamedTuple):
+    """Hold notes on what a result lacks. source, image: the file and its result; None if it was finished earlier."""
+
+    notes: tuple[str, ...]
+    source: ImageFile | None = None
+    image: ImageArray | None = None
+
+
+@doing("reading the image")
+def run_image(
+    order: Order,
+    load_model: Callable[[Size, Size], Upscaler],
+    as_published: AsPublished | None = None,
+    complete: CompleteRecord | None = None,
+) -> ImageResult:
+    """Run one image job for any front end. Raises OseDiffError or OSError.
+
+    load_model: gets the sizes of the source and the result, checks the options against the model, and loads it.
+    """
+    source = order.source
+    target = order.target
+    earlier = None if order.overwrite else find_record(target, [source])
+    overwrite = order.overwrite or earlier is not None
+    check_image_target(source, target, overwrite)
+    content = describe_source([source], hash_files([source]))
+    file = read_image(source)
+    if order.options.strict:
+        check_nothing_is_lost(file, target, as_published is not None)
+    source_size = file.image.shape[0], file.image.shape[1]
+    size = output_size(*source_size, order.scale, order.options.size)
+    check_size_fits(target, size)
+    model = load_model(source_size, size)
+    if earlier and is_image_finished(earlier, order, model, as_published):
+        confirm_result(earlier, [source], target)
+        return ImageResult(earlier.notes)
+
+    announce("upscaling")
+    stages = [*list_image_stages(model), *order.stages]
+    made, made_notes = restore_file(model, file, str(source), size, as_published, order.options.record, stages)
+    result, lost = made.fitted(target.suffix)
+    announce("writing the result")
+    if stamp_of([source]) != content.stamp:
+        raise ImageError(f"{source}: changed during the work; run the same command again when it is complete")
+    settings = hash_settings(order, model, as_published)
+    record = ResultRecord(content, source.name, settings=settings, has_user_code=has_user_code(order, model))
+    notes = [*file.notes, *made_notes, *lost]
+    with writing_beside(target, result) as part:
+        notes += copy_date(source, part) if order.options.keep_date else []
+        notes += place_result(part, target, record, overwrite=overwrite, notes=notes, complete=complete)
+    return ImageResult(tuple(notes), file, result.image)
+
+
+def is_image_finished(earlier: ResultRecord, order: Order, model: Upscaler, as_published: AsPublished | None) -> bool:
+    """Do as `is_finished` for an image."""
+    has_settings = bool(earlier.settings) and earlier.settings == hash_settings(order, model, as_published)
+    return is_finished(earlier, [order.source], order.target, has_settings, has_user_code(order, model))
+
+
+def has_user_code(order: Order, model: Upscaler) -> bool:
+    return bool(order.stages) or model.has_user_code
+
+
+def hash_settings(order: Order, upscaler: Upscaler, as_published: AsPublished | None) -> str:
+    """Return the hash of what the user asked for; empty if it cannot hold that.
+
+    Defaults, the settings of a bundled preset and the weights of a bundled model are left out: a release may change
+    them.
+    """
+    if as_published or order.stages or order.options.uncertainty:
+        return ""
+    preset = order.options.from_preset
+    usual = vars(read_preset(preset).image if preset else DEFAULTS)
+    options = vars(upscaler.options) | {"batch": None}
+    asked = {name: value for name, value in options.items() if value != usual[name]}
+    model = bundled_names(upscaler)[:1] or upscaler.identity
+    text = json.dumps([asked, preset, order.options.size, order.options.record, model], sort_keys=True)
+    return hashlib.sha256(text.encode()).hexdigest()[:16]
+
+
+def bundled_names(upscaler: Upscaler) -> list[str]:
+    """Return the names of the bundled models that an upscaler may run; none for another model."""
+    if upscaler.is_automatic:
+        candidates = cast(AutoUpscaler, upscaler).candidates
+        names = find_model(candidates.one_step, device=upscaler.device_type).path.name, candidates.compact
+        return [name for name in names if name in SHIPPED]
+    name, digest = [*upscaler.identity.split(" "), ""][:2]
+    return [name] if name in SHIPPED and digest == weights_digest(read_bundle(EMBEDDED / name)) else []
