@@ -27,7 +27,7 @@ SERVER = "Address"
     "--host",
     default="127.0.0.1",
     show_default=True,
-    help="Address to listen on. With any other one, everybody who reaches it sees the web UI, FOLDERs and results.",
+    help="Address to listen on. With any other one, other machines can connect, with the token.",
 )
 @option(
     SERVER,
@@ -37,12 +37,26 @@ SERVER = "Address"
     show_default=True,
     help="Port to listen on; 0 picks a free one. If 7860 is in use, a free one is picked too.",
 )
+@option(
+    SERVER,
+    "--no-token",
+    is_flag=True,
+    help="Let in everybody who reaches the address, as behind a proxy that asks for a password.",
+)
 @option(SERVER, "--open", "open_browser", is_flag=True, help="Open the web UI in the browser.")
 @option(SERVER, "--shortcut", is_flag=True, help="Put an icon on the desktop that opens the web UI, and exit.")
 def gui(
-    folders: tuple[Path, ...], output: Path | None, host: str, port: int, open_browser: bool, shortcut: bool
+    folders: tuple[Path, ...],
+    output: Path | None,
+    host: str,
+    port: int,
+    no_token: bool,
+    open_browser: bool,
+    shortcut: bool,
 ) -> None:
     """Start the web UI, to preview and restore videos and images.
+
+    Only you can use it: open the printed address, whose token the browser then remembers.
 
     It reads files below FOLDER, and files that are dropped on it. Without FOLDER it reads the current folder, your home
     folder and removable drives, and has the same queue, output folder and settings wherever you start it; with --host,
@@ -55,7 +69,7 @@ def gui(
     if shortcut:
         if missing := complaint("gui"):  # now, not in a window that closes at once
             raise ModelNotFoundError(f"the web UI: {missing}")
-        say(f"{create_shortcut(folders, output, host, port)}: click it to open the web UI")
+        say(f"{create_shortcut(folders, output, host, port, no_token)}: click it to open the web UI")
         return
 
     from cli.web_ui.folders import LOOPBACK
@@ -63,19 +77,18 @@ def gui(
 
     def ready(address: str) -> None:
         say(f"{address} is ready; Ctrl-C stops it, and the queue resumes at the next start")
-        if host not in LOOPBACK:
-            say(f"note: everybody who reaches {host} can read these folders and write results")
-        if open_browser:
-            click.launch(address)
+        if no_token:
+            say(f"note: everybody who reaches {host}, as other users here do, can read these folders and write results")
 
     earlier_threads = {*threading.enumerate()}
     try:
-        serve(folders, output, host=host, port=port, ready=ready)
+        launch = click.launch if open_browser else None
+        serve(folders, output, host=host, port=port, needs_token=not no_token, ready=ready, launch=launch)
     except RunsAlreadyError as error:
         if host not in LOOPBACK and not open_browser:  # a service must not report that it has started
             raise
-        say(f"{error.address} is running already; opening it")
-        click.launch(error.address)
+        say(f"{error.access.add_token(error.address)} is running already; opening it")
+        click.launch(error.access.add_code(error.address))
     except ImportError as error:
         raise ModelNotFoundError(f"the web UI: {import_complaint(error, 'gui')}") from error
     except KeyboardInterrupt:  # while it starts, or a second one while it stops
@@ -83,7 +96,7 @@ def gui(
     exit_if_busy({*threading.enumerate()} - earlier_threads)
 
 
-def create_shortcut(folders: tuple[Path, ...], output: Path | None, host: str, port: int) -> Path:
+def create_shortcut(folders: tuple[Path, ...], output: Path | None, host: str, port: int, no_token: bool) -> Path:
     """Write the icon that starts the web UI with these arguments, and return it. Raises OutputError."""
     from cli.web_ui.folders import LOOPBACK
     from cli.web_ui.shortcut import this_program, write_shortcut
@@ -93,6 +106,8 @@ def create_shortcut(folders: tuple[Path, ...], output: Path | None, host: str, p
     words = [*(str(folder.absolute()) for folder in folders), "--host", host, "--port", str(port)]
     if output:
         words += ["--output", str(output.absolute())]
+    if no_token:
+        words.append("--no-token")
     return write_shortcut([*this_program(), "gui", *words, "--open"])
 
 

@@ -130,7 +130,7 @@ def list_tasks(
         label = ""
         kind = "png"
     pairs = [(path, image_target(path, output, label, several, below, kind)) for path, below in found]
-    settings = replace(settings, creates_folder=several or is_folder)
+    settings = replace(settings, creates_folder=several or is_folder, keeps_private=output is None)
     pairs = without_results(told_apart(pairs, "images"))
     return [replace(settings, source=path, target=target) for path, target in pairs]
 

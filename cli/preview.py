@@ -19,6 +19,7 @@ from cli.model_options import build_upscaler, image_options
 from cli.printing import say
 from cli.units import clock
 from cli.video_options import encoding, job_options, overwrite_option, video_options
+from osediff_video.files.privacy import is_private
 from osediff_video.files.suffixes import is_photo, split_pattern
 from osediff_video.files.target import create_folder
 from osediff_video.planning.order import Order
@@ -95,6 +96,7 @@ def preview(
         printer.end()
         order = Order(file, target, 1.0, how, overwrite=overwrite, restart=True)
         plan = plan_opened(open_comparison(source, file, "side", sample.part), order, sources=(source,))
+        plan = replace(plan, is_private=output is None and is_private(source, target))
         result = run_side_job("writing the comparison", plan)
     for note in result.notes[len(plan.notes) :]:
         printer.print_note(note)

@@ -114,7 +114,7 @@ def list_tasks(sources: tuple[Path, ...], output: Path | None, values: dict[str,
     settings = replace(read_settings(values), overwrite=values["overwrite"], restart=values["restart"])
     label = settings.video.size or f"x{settings.options.scale:g}"
     pairs = jobs(sources, output, label, settings.video, values["container"])
-    settings = replace(settings, creates_folder=creates_folders(pairs, sources, output))
+    settings = replace(settings, creates_folder=creates_folders(pairs, sources, output), keeps_private=output is None)
     return [replace(settings, source=source, target=target) for source, target in pairs]
 
 

@@ -16,5 +16,6 @@ serve(
     (files,),
     host="0.0.0.0",
     port=int(sys.argv[1]) if len(sys.argv) > 1 else 7860,
+    needs_token=False,  # the Space decides who sees it
     ready=lambda at: print(at, flush=True),
 )

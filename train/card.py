@@ -55,6 +55,17 @@ def provenance(recipe: Recipe, content: Mapping[str, Any], commit: str, parent: 
     }
 
 
+def without_names(card: dict[str, Any], recipe: Recipe) -> dict[str, Any]:
+    """Return the card of a user's own material, which counts the files and names none."""
+    data = card["recipe"]["data"] | {"folder": "", "clips": "", "low": "", "latent": "", "lists": []}
+    data["holdout_frames"] = {}
+    data["shots"] = data["shots"] | {"holdout": []}
+    card = card | {"data": describe_data(recipe.data, names=False), "recipe": card["recipe"] | {"data": data}}
+    if "fine_tuned_from" in card and not (EMBEDDED / card["fine_tuned_from"]["name"]).is_dir():
+        card["fine_tuned_from"] = {"name": card["fine_tuned_from"]["name"]}
+    return card
+
+
 def as_trained(recipe: Recipe, content: Mapping[str, Any]) -> Recipe:
     """Return the recipe with the sampling and the negative prompt that the run of a checkpoint has used."""
     stored = build(Recipe, content["recipe"], "checkpoint: recipe")
@@ -65,8 +76,12 @@ def as_trained(recipe: Recipe, content: Mapping[str, Any]) -> Recipe:
     return with_negative_prompt(trained, content["prompts"])
 
 
-def describe_data(data: DataConfig) -> str:
-    """Return the folders and lists of a run, with the numbers of training files if they are still there."""
+def describe_data(data: DataConfig, names: bool = True) -> str:
+    """Return the numbers of training files if they are still there. names: with their folders and lists."""
+
+    def origin(*places: str) -> str:
+        return f" from {' and '.join(Path(place).resolve().name for place in places)}" if names else ""
+
     try:
         training, _ = find_sources(data)
         images = f"{len(set(training.images))} images"
@@ -75,12 +90,12 @@ def describe_data(data: DataConfig) -> str:
         images = "images"
         videos = "videos"
     parts = []
-    if places := [Path(place).resolve().name for place in (data.folder, *data.lists) if place]:
-        parts.append(f"{images} from {' and '.join(places)}")
+    if places := [place for place in (data.folder, *data.lists) if place]:
+        parts.append(images + origin(*places))
     if data.clips:
-        parts.append(f"{videos} from {Path(data.clips).resolve().name}")
+        parts.append(videos + origin(data.clips))
     if data.low:
-        parts.append(f"their sources from {Path(data.low).resolve().name}")
+        parts.append("their sources" + origin(data.low))
     if data.drawn and not data.low:
         parts.append("generated drawings")
     return ", ".join(parts)

@@ -23,7 +23,7 @@ from image_core.networks.compact.export import write_compact
 from image_core.networks.compact.network import CompactNetwork
 from image_core.networks.compact.weights import RESTORATION
 from image_core.storage.permissions import staging_folder
-from train.card import choose_name, provenance
+from train.card import choose_name, provenance, without_names
 from train.data.shots.doubled import find_doubler
 from train.networks.adapters import UNET_PREFIX, VAE_PREFIX, adapters_below, merge_adapters
 from train.networks.lite import build_generator
@@ -45,11 +45,21 @@ LITE_LICENCE = "Apache-2.0"
 SD21_LICENCE = "Stable Diffusion 2.1-base: CreativeML Open RAIL++-M"
 
 
-def export_run(run: Path, recipe: Recipe, out: Path, commit: str = "", card: Mapping[str, Any] | None = None) -> Path:
+def export_run(
+    run: Path,
+    recipe: Recipe,
+    out: Path,
+    commit: str = "",
+    card: Mapping[str, Any] | None = None,
+    *,
+    is_private: bool = False,
+) -> Path:
     """Write the averaged weights of a run folder (or checkpoint) as a bundle, or as `out` ending in .pkl.
 
     recipe: of the run; its base must still be there. commit: of the code that trained it. card: more to keep, such as
-    a table of measurements. Raises RecipeError for a run that trained no generator, OutputError if `out` exists.
+    a table of measurements. is_private: the card names no file or folder, as for every recipe of the kind finetune.
+
+    Raises RecipeError for a run that trained no generator, OutputError if `out` exists.
     """
     check_export(recipe, out)
     content = read_run(run / BEST if recipe.loop.keep_best and (run / BEST).is_file() else run)
@@ -57,7 +67,10 @@ def export_run(run: Path, recipe: Recipe, out: Path, commit: str = "", card: Map
     weights = averaged(content)
     recipe = dataclasses.replace(recipe, lite=build(LiteShape, content["recipe"]["lite"], f"{run}: lite"))
     parent = None if recipe.model == "sd21" else find_parent(recipe, run)
-    facts = provenance(recipe, content, commit, parent) | dict(card or {})
+    facts = provenance(recipe, content, commit, parent)
+    if is_private or recipe.model == "finetune":
+        facts = without_names(facts, recipe)
+    facts |= card or {}
     if recipe.lora.freeze_base:
         weights = merge_adapters(weights)
     if recipe.model == "finetune":

@@ -207,6 +207,11 @@ def locate_personal_output() -> Path:
     return platformdirs.user_videos_path().resolve()
 
 
+def cache_folder() -> Path:
+    """Return where dropped files and previews lie."""
+    return platformdirs.user_cache_path("osediff", appauthor=False) / "page"
+
+
 def create_folder(folder: Path) -> None:
     """Create a folder unless it exists. Raises OutputError."""
     try:

@@ -1,11 +1,14 @@
-"""Guard every request: refuse those that other sites make, and end running ones quietly when the server stops."""
+"""Guard every request: refuse other sites and other users, and end running requests quietly when the server stops."""
 
 import asyncio
 import json
 import re
 from typing import Any
 
-from starlette.responses import Response
+from starlette.requests import HTTPConnection
+from starlette.responses import PlainTextResponse, RedirectResponse, Response
+
+from cli.web_ui.access import Access
 
 LOCAL_HOSTS = re.compile(rb"(127\.0\.0\.1|localhost|\[::1\])(:\d+)?", re.IGNORECASE)
 HEADERS = [
@@ -13,6 +16,11 @@ HEADERS = [
     (b"x-content-type-options", b"nosniff"),
     (b"cache-control", b"no-cache"),  # after an upgrade, old scripts must not meet a new server
 ]
+COOKIE_LIFE_S = 400 * 24 * 3600  # the most that browsers accept
+NO_TOKEN = (
+    "This web UI is private. Open the address with the token that osediff-video gui printed when it started. "
+    "To see it again, run the same command in a terminal. The browser must accept cookies."
+)
 
 
 def answer(values: Any, status: int = 200) -> Response:
@@ -54,6 +62,29 @@ class SameOriginOnly:
             await send(message)
 
         await self.app(scope, receive, send_with_headers)
+
+
+class OwnerOnly:
+    """Refuse every request without the token, and move a token or a code from the address into a cookie."""
+
+    def __init__(self, app: Any, access: Access) -> None:
+        self.app = app
+        self.access = access
+
+    async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
+        request = HTTPConnection(scope)
+        query = request.query_params
+        # the code first: it must be used up even where the cookie would do
+        has_code = self.access.redeem(query.get("code", ""))
+        tokens = query.get("token", ""), request.cookies.get(self.access.cookie, "")
+        handler = self.app
+        if not (has_code or any(map(self.access.accepts, tokens))):
+            is_script = scope["path"].startswith("/api/")
+            handler = answer({"error": NO_TOKEN}, 403) if is_script else PlainTextResponse(NO_TOKEN, 403)
+        elif scope["path"] == "/" and query.keys() & {"token", "code"}:
+            handler = RedirectResponse("./", 303)
+            handler.set_cookie(self.access.cookie, self.access.token, COOKIE_LIFE_S, httponly=True, samesite="lax")
+        await handler(scope, receive, send)
 
 
 class QuietStop:

@@ -9,6 +9,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any, TypeVar
 
+from cli.web_ui.folders import cache_folder, locate_personal_output
 from cli.web_ui.form import OWN_CONTROLS, RESTORATION_CONTROLS, offered_options
 from osediff_video import Encoding, Preset, UpscaleOptions, VideoOptions, read_preset
 
@@ -73,6 +74,14 @@ class Request:
     def output(self) -> Path:
         """Return the output folder that the user chose. It has to exist; folders below it are created."""
         return Path(self.restore_into or self.target).parent
+
+    @property
+    def keeps_private(self) -> bool:
+        """Return whether the result of a private source is private: near it, or in the default folder."""
+        source = Path(self.source)
+        if source.is_relative_to(cache_folder().resolve()):  # the permissions of a dropped file are not known
+            return False
+        return self.output == locate_personal_output() or source.is_relative_to(self.output)
 
     @cached_property
     def folders(self) -> tuple[Path, Path]:

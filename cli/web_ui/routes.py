@@ -15,11 +15,12 @@ from starlette.routing import BaseRoute, Mount, Route
 from starlette.staticfiles import StaticFiles
 
 from cli.web_ui import uploads
+from cli.web_ui.access import Access
 from cli.web_ui.actions import STATIC, Actions, controls_from
 from cli.web_ui.browsing import describe_folder, open_path
 from cli.web_ui.facts import BROWSER_VIDEOS, REPORT, setup_facts, shortened
 from cli.web_ui.form import PREFIX
-from cli.web_ui.middleware import QuietStop, SameOriginOnly, answer
+from cli.web_ui.middleware import OwnerOnly, QuietStop, SameOriginOnly, answer
 from cli.web_ui.models import Models, list_prefilter_files
 from cli.web_ui.planning import Planner
 from cli.web_ui.restoring import Start
@@ -31,8 +32,8 @@ OF_LIVE_FRAME = {"keep_rotation": False, "strict": False}  # it is shown upright
 Body = dict[str, Any]
 
 
-def build_app(actions: Actions, views: Views, is_local: bool) -> Starlette:
-    """Return the web application. is_local: it listens to this machine only."""
+def build_app(actions: Actions, views: Views, is_local: bool, access: Access | None) -> Starlette:
+    """Return the web application. is_local: it listens to this machine only. access: None lets everybody in."""
     mimetypes.add_type("text/javascript", ".js")  # the Windows registry may say text/plain, which browsers do not run
     mimetypes.add_type("image/webp", ".webp")  # unknown before Python 3.13
 
@@ -43,6 +44,8 @@ def build_app(actions: Actions, views: Views, is_local: bool) -> Starlette:
 
     routes = [*api_routes(actions, views, is_local), *file_routes(actions, views)]
     app = Starlette(routes=routes, exception_handlers=dict.fromkeys((OseDiffError, OSError, ValueError), refuse))
+    if access:
+        app.add_middleware(OwnerOnly, access=access)
     app.add_middleware(SameOriginOnly, is_local=is_local)
     app.add_middleware(QuietStop)
     return app

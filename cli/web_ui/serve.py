@@ -13,10 +13,19 @@ from pathlib import Path
 import platformdirs
 from filelock import Timeout
 
+from cli.web_ui.access import Access
 from cli.web_ui.actions import Actions
 from cli.web_ui.entries import OPEN, read_entries
 from cli.web_ui.estimates import Estimates
-from cli.web_ui.folders import LOOPBACK, Folders, create_folder, is_present, make_folders, make_personal_folders
+from cli.web_ui.folders import (
+    LOOPBACK,
+    Folders,
+    cache_folder,
+    create_folder,
+    is_present,
+    make_folders,
+    make_personal_folders,
+)
 from cli.web_ui.queue import Queue, is_locked
 from cli.web_ui.takeover import queue_folder, take_over
 from cli.web_ui.uploads import remove_unneeded
@@ -35,11 +44,13 @@ OF_CANCELLED_REQUESTS = ("timeout graceful shutdown exceeded", "returned without
 
 
 class RunsAlreadyError(OutputError):
-    """Report that a page with the same folders runs. address: of that page."""
+    """Report that a web UI with the same folders runs. address: of that one, without its token."""
 
-    def __init__(self, address: str) -> None:
-        super().__init__(f"{address}: a web UI with these folders is already running; use it, or stop it")
+    def __init__(self, address: str, access: Access) -> None:
+        running = access.add_token(address)
+        super().__init__(f"{running}: a web UI with these folders is already running; use it, or stop it")
         self.address = address
+        self.access = access
 
 
 def serve(
@@ -48,14 +59,19 @@ def serve(
     *,
     host: str = "127.0.0.1",
     port: int = USUAL_PORT,
+    needs_token: bool = True,
     ready: Callable[[str], None] = lambda _: None,
+    launch: Callable[[str], object] | None = None,
 ) -> None:
     """Serve the page until it is interrupted.
 
     folders: whose files may be read. Without any, the current folder, and on loopback the user's own too.
     output: folder for results; None is the first of them, or without any on loopback the user's folder of videos.
     host: only this machine unless another address is given.
-    ready: called with the web UI's address. Raises OseDiffError, and ImportError without the extra gui.
+    needs_token: False lets in everybody who reaches it.
+    ready: called with the web UI's address and token. launch: called with an address that works once.
+
+    Raises OseDiffError, and ImportError without the extra gui.
     """
     uploads = cache_folder() / "uploads"
     if not folders and host in LOOPBACK:
@@ -74,13 +90,17 @@ def serve(
             server = running.enter_context(listening(host, port))
             actions, views = running.enter_context(working(places, carry_out))
             address = address_of(host, server.getsockname()[1])
+            access = Access(note.parent) if needs_token else None
+            printed = access.add_token(address) if access else address
             note.write_text(address, encoding="utf-8")
             running.callback(note.unlink, missing_ok=True)
-        app = build_app(actions, views, is_local=host in LOOPBACK)
+        app = build_app(actions, views, host in LOOPBACK, access)
         settings = uvicorn.Config(app, log_level="warning", lifespan="off", timeout_graceful_shutdown=1)
         logging.getLogger("uvicorn.error").addFilter(is_worth_logging)
         with suppress(KeyboardInterrupt):  # which the server raises again when it has ended in order
-            ready(address)
+            ready(printed)
+            if launch:
+                launch(access.add_code(address) if access else address)
             uvicorn.Server(settings).run(sockets=[server])
 
 
@@ -110,7 +130,7 @@ def starting(note: Path) -> Iterator[None]:
         with make_lock(note.parent.parent / "start.lock", LONGEST_WAIT_S):
             while is_locked(note.parent) and time.monotonic() < deadline:
                 with suppress(FileNotFoundError):  # it is stopping
-                    raise RunsAlreadyError(note.read_text(encoding="utf-8"))
+                    raise RunsAlreadyError(note.read_text(encoding="utf-8"), Access(note.parent))
                 time.sleep(0.1)
             yield
     except Timeout:
@@ -128,11 +148,6 @@ def address_of(host: str, port: int) -> str:
     """Return what a browser on this machine opens."""
     name = {"": "127.0.0.1", "0.0.0.0": "127.0.0.1", "::": "::1"}.get(host, host)
     return f"http://[{name}]:{port}" if ":" in name else f"http://{name}:{port}"
-
-
-def cache_folder() -> Path:
-    """Return where dropped files and previews lie."""
-    return platformdirs.user_cache_path("osediff", appauthor=False) / "page"
 
 
 @contextmanager

@@ -44,6 +44,8 @@ def hash_folders(*folders: Path) -> str:
 def take_over(folders: Folders, place: Path) -> None:
     """Move the entries that belong to a web UI into its queue, before that is opened. Raises OSError."""
     place.mkdir(parents=True, exist_ok=True)
+    with suppress(OSError):  # a share may have no permissions
+        place.chmod(0o700)  # its entries name the user's files
     (place / CLAIM).touch()
     queues = place.parent
     if place.name == PERSONAL:

@@ -37,7 +37,7 @@ async def receive(uploads: Path, name: str, chunks: AsyncIterator[bytes]) -> Pat
 
 async def write(path: Path, chunks: AsyncIterator[bytes]) -> None:
     """Write a stream to a file in a new folder. Raises OSError, and OutputError if it is too long."""
-    path.parent.mkdir()
+    path.parent.mkdir(0o700)
     with path.open("wb") as file:
         async for chunk in chunks:
             file.write(chunk)

@@ -86,9 +86,8 @@ def build_task(request: Request, model: str | Upscaler | None = None) -> Task:
     model = model or request.model
     options = request.image_options() if isinstance(model, str) else model.options
     paths = Path(request.source), Path(request.target)
-    return Task(
-        *paths, request.is_image, model, options, request.video_options(), request.encoding(), planned_s=request.seconds
-    )
+    task = Task(*paths, request.is_image, model, options, request.video_options(), request.encoding())
+    return replace(task, planned_s=request.seconds, keeps_private=request.keeps_private)
 
 
 def create_restorer(request: Request, models: ModelCache | None = None, redoes: bool = False) -> Restorer:
@@ -104,6 +103,7 @@ def create_restorer(request: Request, models: ModelCache | None = None, redoes: 
         overwrite=request.overwrite or redoes,
         restart=redoes,
         models=models,
+        keeps_private=request.keeps_private,
     )
 
 

@@ -146,7 +146,9 @@ def upscale_image(
         return load(factor, any_factor=bool(size), as_published=as_published is not None, source=origin)
 
     video = VideoOptions(size=size, record=record, strict=strict)
-    order = Order(origin, output, settings.scale, options=video, overwrite=overwrite, stages=stages)
+    order = Order(
+        origin, output, settings.scale, options=video, overwrite=overwrite, stages=stages, keeps_private=target is None
+    )
     for note in run_image(order, load_model, as_published).notes:
         if report:
             report(add_prefix(f"{origin}: ", note))

@@ -106,6 +106,7 @@ def upscale(
     )
     refuse_clips(origin, output)
     order = Order(origin, output, settings.scale, encoding, video, overwrite, restart, checked_stages(stages))
+    order = replace(order, keeps_private=target is None)
     backend = Backend(device, precision, engine)
 
     def load_model(plan: VideoPlan) -> Upscaler:

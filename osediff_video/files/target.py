@@ -13,6 +13,7 @@ from pathlib import Path
 
 from image_core.errors import ImageError, MediaError, OutputError
 from osediff_video.files.disc_images import refuse_disc
+from osediff_video.files.privacy import is_private
 from osediff_video.files.suffixes import (
     CONTAINERS,
     FRAME_NAMES,
@@ -198,10 +199,16 @@ def find_existing(folder: Path) -> Path:
     return next(path for path in (folder, *folder.parents) if os.path.lexists(path))
 
 
-def create_folder(folder: Path) -> None:
-    """Create a folder for results unless it exists. Raises OutputError."""
+def create_folder(folder: Path, mirrored: Path | None = None) -> None:
+    """Create a folder for results unless it exists. Raises OutputError.
+
+    mirrored: the folder of their sources. Each new folder is private if its counterpart is.
+    """
+    if mirrored and not folder.parent.exists():
+        create_folder(folder.parent, mirrored.parent)
     try:
-        folder.mkdir(parents=True, exist_ok=True)
+        is_closed = mirrored is not None and not folder.exists() and is_private(mirrored, folder)
+        folder.mkdir(0o700 if is_closed else 0o777, parents=True, exist_ok=True)
     except OSError as error:
         raise OutputError(f"{folder}: cannot be created ({error.strerror}); choose another output") from error
 

@@ -6,6 +6,7 @@ import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 from typing import Any, Literal, cast
 
@@ -215,11 +216,11 @@ def write_image(path: Path, image: ImageFile, *, overwrite: bool = False) -> Non
 
 
 @contextmanager
-def writing_beside(path: Path, image: ImageFile) -> Iterator[Path]:
+def writing_beside(path: Path, image: ImageFile, is_private: bool = False) -> Iterator[Path]:
     """Yield a hidden file with an image for `path`, which is removed unless it is renamed. Raises OutputError."""
     part = name_part(path)
     try:
-        with part.open("xb") as file:
+        with open(part, "xb", opener=partial(os.open, mode=0o600 if is_private else 0o666)) as file:
             metadata = written_metadata(image, path.suffix)
             file.write(encode(pixels_of(image), path.suffix, image.icc, image.exif, metadata, image.sampling))
             file.flush()

@@ -75,9 +75,9 @@ def copy_date(source: Path, part: Path) -> list[str]:
     return []
 
 
-def place_image(target: Path, image: ImageFile, overwrite: bool) -> list[str]:
+def place_image(target: Path, image: ImageFile, overwrite: bool, is_private: bool) -> list[str]:
     """Do as `place_result` for an image that never counts as finished, such as a comparison. Raises OutputError."""
-    with writing_beside(target, image) as part:
+    with writing_beside(target, image, is_private) as part:
         return place_result(part, target, ResultRecord(), overwrite=overwrite)
 
 

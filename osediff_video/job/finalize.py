@@ -11,6 +11,7 @@ from image_core.errors import OutputError
 from image_core.reporting.activity import announce, doing
 from image_core.storage.files import flush_to_disk, sync_folder
 from image_core.storage.reading import RETRIED
+from osediff_video.files.privacy import make_private
 from osediff_video.files.suffixes import PIPE
 from osediff_video.images.record import describe
 from osediff_video.job.content import describe_source
@@ -99,7 +100,9 @@ def finish_job(plan: VideoPlan, job: Job, progress: PassProgress, complete: Comp
     job.check_sources()
     if check is not None and not check.ok:
         return Ending(part, check, notes, faults)
-    notes += write_subtitle_files(subtitles, plan.path, plan.target)
+    if plan.is_private:
+        make_private(part)
+    notes += write_subtitle_files(subtitles, plan.path, plan.target, plan.is_private)
     notes += rename_to_target(plan, part, job, faults, notes, complete)
     try:
         job.remove()

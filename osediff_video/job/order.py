@@ -1,6 +1,6 @@
 """Store what a user asked for, so that the result can be put together without asking again."""
 
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Any, get_args
@@ -20,7 +20,8 @@ def order_values(order: Order) -> dict[str, Any]:
     for name in FRACTIONS:
         options[name] = None if options[name] is None else str(options[name])
     encoding = asdict(order.encoding)
-    return {"source": str(order.source), "scale": order.scale, "encoding": encoding, "options": options}
+    values = {"source": str(order.source), "scale": order.scale, "encoding": encoding, "options": options}
+    return values | {"keeps_private": order.keeps_private}
 
 
 def order_from(stored: dict[str, Any], target: Path) -> Order:
@@ -30,4 +31,5 @@ def order_from(stored: dict[str, Any], target: Path) -> Order:
     for name in FRACTIONS:
         options[name] = None if options[name] is None else Fraction(options[name])
     encoding = Encoding(**values["encoding"])
-    return Order(Path(values["source"]), target, values["scale"], encoding, VideoOptions(**options))
+    order = Order(Path(values["source"]), target, values["scale"], encoding, VideoOptions(**options))
+    return replace(order, keeps_private=stored.get("keeps_private", False))

@@ -45,7 +45,7 @@ def open_job(plan: VideoPlan, manifest: Manifest) -> Job:
     restart = plan.restart or plan.path == PIPE  # which is read only once
     if segments is not None:  # other processes may be working on the other segments
         return Job(plan.target, plan.sources, manifest, indices=segments, mixed=mixed)
-    job = Job(plan.target, plan.sources, manifest, restart=restart, mixed=mixed)
+    job = Job(plan.target, plan.sources, manifest, restart=restart, mixed=mixed, is_private=plan.is_private)
     if not restart and (other := take_over(plan.target, plan.sources, manifest, upgraded=plan.split is None)):
         job.notes.append(f"resuming with the frames that were made for {other.name}")
     return job

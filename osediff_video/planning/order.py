@@ -1,9 +1,11 @@
-"""Describe what is to be made of one video or image. Imports only the standard library."""
+"""Describe what is to be made of one video or image. Imports no heavy library."""
 
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+from osediff_video.files.privacy import is_owner_only, is_private
+from osediff_video.files.suffixes import split_pattern
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
 from osediff_video.sources.detected import Detected
@@ -35,6 +37,7 @@ class Order:
     stages: the user's own, which follow the model.
     detected: what its unfinished job began with; None is to detect it.
     split: None is the whole job.
+    keeps_private: the user has named no place, so the result of a private source is private.
     """
 
     source: Path
@@ -47,3 +50,10 @@ class Order:
     stages: "tuple[Stage, ...]" = ()
     detected: Detected | None = None
     split: Split | None = None
+    keeps_private: bool = False
+
+    @property
+    def has_private_result(self) -> bool:
+        """Return whether the result is for its owner alone. One that replaces a private result of its source is too."""
+        place = split_pattern(self.target)[0]
+        return (self.keeps_private or is_owner_only(place)) and is_private(self.source, place)

@@ -63,6 +63,7 @@ class VideoPlan:
     recording: what a camcorder's stream says about when and where it was made.
     kept_names: with `--keep-names`, the name of the result of each frame in the source's folder.
     scale, split: as they were asked for.
+    is_private: the result and the unfinished work are for their owner alone.
     """
 
     source: Source
@@ -84,6 +85,7 @@ class VideoPlan:
     kept_names: tuple[str, ...] = ()
     scale: float = 1
     split: Split | None = None
+    is_private: bool = False
 
     @property
     def info(self) -> VideoInfo:
@@ -273,6 +275,7 @@ def plan_opened(
         recording=recording,
         scale=order.scale,
         split=order.split,
+        is_private=order.has_private_result,
     )
 
 

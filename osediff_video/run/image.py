@@ -77,7 +77,7 @@ def run_image(
     settings = hash_settings(order, model, as_published)
     record = ResultRecord(content, source.name, settings=settings, has_user_code=has_user_code(order, model))
     notes = [*file.notes, *made_notes, *lost]
-    with writing_beside(target, result) as part:
+    with writing_beside(target, result, order.has_private_result) as part:
         notes += copy_date(source, part) if order.options.keep_date else []
         notes += place_result(part, target, record, overwrite=overwrite, notes=notes, complete=complete)
     return ImageResult(tuple(notes), file, result.image)

@@ -158,7 +158,9 @@ def run_segments(
 ) -> Result:
     """Make the segments that are missing and the result, or the plan's part of a split job. Raises as `run_video`."""
     check_memory(encoder_for_device(plan, upscaler.is_on_gpu), plan.encoding, plan.info.frame_count_estimate)
-    order = Order(plan.path.absolute(), plan.target, plan.scale, plan.encoding, plan.options)
+    order = Order(
+        plan.path.absolute(), plan.target, plan.scale, plan.encoding, plan.options, keeps_private=plan.is_private
+    )
     with (
         Stopwatch() as watch,
         open_job(plan, build_manifest(plan, upscaler)) as job,

@@ -30,9 +30,9 @@ with tempfile.TemporaryDirectory() as folder:
     environment = {"HOME": folder, "PYTHONPATH": str(Path.cwd())}
     command = [sys.executable, "-m", "osediff_video", "gui", "--port", "0"]
     with subprocess.Popen(command, cwd=family, env=environment, stderr=subprocess.PIPE, text=True) as process:
-        address = process.stderr.readline().split()[0]
+        address, _, query = process.stderr.readline().split()[0].partition("/?")
         files = [{"source": name, "controls": {}} for name in ("a.jpg", "b.mkv", "c.png")]
-        urlopen(f"{address}/api/restore", json.dumps({"files": files, "earlier": "ask"}).encode()).close()
+        urlopen(f"{address}/api/restore?{query}", json.dumps({"files": files, "earlier": "ask"}).encode()).close()
         while not list(Path(folder).glob("Videos/Restored/**/b.mp4.osediff/00000.mkv")):
             time.sleep(0.005)
         process.send_signal(signal.SIGINT)

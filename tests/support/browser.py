@@ -20,6 +20,15 @@ ARGUMENTS = [
 ROOT = Path(__file__).parent.parent.parent
 MARKUP = "<img src=x onerror=alert(1)> ${1+1} {{value}}.mp4"
 SHORT_MS, LONG_MS = 30_000, 180_000
+TOKENS = {}
+"""Of each running web UI, by its address."""
+
+
+def note_token(printed):
+    """Return the address that a web UI has printed, without the token."""
+    address, _, token = printed.partition("/?token=")
+    TOKENS[address] = token
+    return address
 
 
 @pytest.fixture(scope="module")
@@ -51,7 +60,7 @@ def serving(films, home, slower_s=0.0, port=0):
     words = [sys.executable, "-m", "tests.support.web_ui_server", films, home / "outside", slower_s, port]
     with subprocess.Popen([*map(str, words)], env=environment, cwd=ROOT, stdout=subprocess.PIPE, text=True) as process:
         try:
-            yield process.stdout.readline().strip(), process
+            yield note_token(process.stdout.readline().strip()), process
         finally:
             process.send_signal(signal.SIGINT)
             assert process.wait(60) in (0, -signal.SIGKILL)
@@ -82,7 +91,7 @@ def running_gui(home, folder, *words):
         try:
             line = process.stdout.readline()
             assert " is ready" in line, line + process.stdout.read()
-            yield line.split()[0]
+            yield note_token(line.split()[0])
         finally:
             os.killpg(process.pid, signal.SIGINT)
         lines = process.communicate(timeout=60)[0].splitlines()
@@ -113,7 +122,7 @@ def looking(chromium, address, **settings):
     page.on("pageerror", lambda error: failures.append(str(error)))
     page.on("console", lambda message: failures.append(message.text) if is_failure(message) else None)
     page.on("dialog", lambda dialog: dialog.accept() if dialog.type == "confirm" else failures.append(dialog.message))
-    page.goto(address)
+    page.goto(f"{address}/?token={TOKENS[address]}")
     wait_until_ready(page)
     yield page
     foreign = [url for url in asked if not url.startswith((address, "data:", "blob:"))]

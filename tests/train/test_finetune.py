@@ -2,6 +2,7 @@
 
 import dataclasses
 import json
+import re
 import shutil
 from pathlib import Path
 
@@ -19,6 +20,7 @@ from image_core.kinds import CASCADE
 from image_core.models.catalogue import find_model
 from image_core.models.onnx_file import read_plain
 from osediff_video import ModelCache, Task, UpscaleOptions, list_models, load_upscaler, upscale_frames, upscale_image
+from tests.support.media_files import write_video
 from tests.support.pairs import draw_picture, reduce_picture, save_picture, to_bytes, write_pairs
 from tests.support.tiny_compact import write_clip
 from tests.support.training_runs import quiet
@@ -76,7 +78,7 @@ def test_pairs_teach_a_model_what_the_default_cannot_do(tmp_path, steps):
     config = read_bundle(Path("mine")).config
     assert (config.scale, config.controls, config.networks) == (2, (), ("network",))
     assert "helped" in config.card["measured"]
-    assert config.card["held_out"]["names"] == ["6", "7", "8"]
+    assert len(config.card["held_out"]["scores"]["bicubic"]["psnr"]) == 3
     assert Image.open("mine.training/comparison/01-6.png").width > 2 * 128
 
     unseen = [np.roll(draw_picture(50), 2 * number, 1) for number in range(4)]
@@ -135,6 +137,27 @@ def test_a_video_without_pairs_gives_a_multi_frame_model_within_the_time(tmp_pat
     assert load_recipe(result.recipe).data.holdout_frames == {"film.mkv": (14, 28)}
     assert result.comparison.names == ["film-14", "film-20"]
     assert not read_bundle(result.bundle).config.single_frame
+
+
+def test_a_model_names_none_of_its_material_and_one_run_has_its_output(tmp_path, steps):
+    (tmp_path / "Patients").mkdir()
+    for number in range(3):
+        save_picture(tmp_path / f"Patients/Miller{number}.png", draw_picture(number))
+    write_video(tmp_path / "Patients/Smith.mp4", [512 * n for n in range(30)], size=(96, 128))
+    refusals = []
+
+    def start_second(_activity):
+        if not refusals:
+            with pytest.raises(OutputError, match="another fine-tuning is using it") as refused:
+                finetune("Patients", "my", model="lite-x2-fast")
+            refusals.append(refused)
+
+    steps(2)
+    bundle = finetune("Patients", "my", model="lite-x2-fast", activity=start_second).bundle
+    assert refusals
+    for path in bundle.iterdir():
+        assert not re.search(b"Patients|Miller|Smith", path.read_bytes()), path
+    assert re.search(r"\d images", read_bundle(bundle).config.card["data"])
 
 
 def test_a_stopped_run_resumes_only_with_its_own_data_and_model(tmp_path, steps):

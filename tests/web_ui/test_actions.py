@@ -231,16 +231,13 @@ def test_every_option_of_gui_reaches_the_page(tmp_path, monkeypatch):
     monkeypatch.setattr("click.launch", calls.append)
     invoke = CliRunner().invoke
     assert invoke(cli, ["gui"]).exit_code == 0
-    ready = calls[-1][2].pop("ready")
-    assert calls[-1] == ((), None, {"host": "127.0.0.1", "port": 7860})
-    ready("http://127.0.0.1:7860")
-    assert len(calls) == 1  # no browser is opened unasked
-    words = [str(tmp_path), "x", "-o", "out", "--host", "0.0.0.0", "--port", "0", "--open"]
+    del calls[-1][2]["ready"]
+    assert calls[-1] == ((), None, {"host": "127.0.0.1", "port": 7860, "needs_token": True, "launch": None})
+    words = [str(tmp_path), "x", "-o", "out", "--host", "0.0.0.0", "--port", "0", "--open", "--no-token"]
     assert invoke(cli, ["gui", *words]).exit_code == 0
-    ready = calls[-1][2].pop("ready")
-    assert calls[-1] == ((tmp_path, Path("x")), Path("out"), {"host": "0.0.0.0", "port": 0})
-    ready("http://127.0.0.1:81")
-    assert calls[-1] == "http://127.0.0.1:81"
+    del calls[-1][2]["ready"]
+    named = {"host": "0.0.0.0", "port": 0, "needs_token": False, "launch": calls.append}
+    assert calls[-1] == ((tmp_path, Path("x")), Path("out"), named)
 
 
 def test_an_image_is_looked_at_as_one(actions, tmp_path):
@@ -293,9 +290,9 @@ def test_the_icon_shows_the_page_that_runs(folders, tmp_path, monkeypatch):
         (queue_folder(folders) / "address").write_text("http://127.0.0.1:7861")
         for words in (["--open"], []):
             said = CliRunner().invoke(cli, ["gui", str(tmp_path), *words])
-            assert said.exit_code == 0 and opened.pop() == "http://127.0.0.1:7861"
+            assert said.exit_code == 0 and opened.pop().startswith("http://127.0.0.1:7861/?code=")
         said = CliRunner().invoke(cli, ["gui", str(tmp_path), "--host", "0.0.0.0"])
-        assert said.exit_code == 1 and "http://127.0.0.1:7861: a web UI" in said.output
+        assert said.exit_code == 1 and "http://127.0.0.1:7861/?token=" in said.output
 
 
 def test_the_usual_port_gives_way(monkeypatch):

@@ -10,7 +10,7 @@ from urllib.request import urlopen
 
 import pytest
 
-from tests.support.browser import ROOT, launch_gui, running_gui
+from tests.support.browser import ROOT, TOKENS, launch_gui, note_token, running_gui
 
 pytest.importorskip("uvicorn")
 pytestmark = [pytest.mark.integration, pytest.mark.skipif(os.name != "posix", reason="needs process groups")]
@@ -27,15 +27,17 @@ def test_of_two_starts_at_once_one_serves_and_the_other_opens_it(home, tmp_path)
         try:
             lines = {process.stdout.readline(): process for process in (first, second)}
             ready, running = sorted(lines)
-            address = ready.split()[0]
-            assert running == f"{address} is running already; opening it\n"
+            printed = ready.split()[0]
+            address = note_token(printed)
+            assert running == f"{printed} is running already; opening it\n"
             assert lines[running].wait(60) == 0
-            with urlopen(f"{address}/api/status") as answer:
+            with urlopen(f"{address}/api/status?token={TOKENS[address]}") as answer:
                 assert json.load(answer)["jobs"] == []
         finally:
             first.terminate()
             second.terminate()
-    assert (tmp_path / "opened").read_text().split() == [address]
+    (opened,) = (tmp_path / "opened").read_text().split()
+    assert opened.startswith(f"{address}/?code=") and TOKENS[address] not in opened
 
 
 def test_ctrl_c_during_a_preview_prints_nothing_and_answers_the_browser(home):
@@ -45,8 +47,9 @@ def test_ctrl_c_during_a_preview_prints_nothing_and_answers_the_browser(home):
     with socket.socket() as connection:
         with running_gui(home, home) as address:
             connection.connect(("127.0.0.1", urlsplit(address).port))
-            head = f"POST /api/preview HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(body)}\r\n\r\n"
+            query = f"token={TOKENS[address]}"
+            head = f"POST /api/preview?{query} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(body)}\r\n\r\n"
             connection.sendall((head + body).encode())
-            while not json.load(urlopen(f"{address}/api/status?client=tab"))["preview"]:
+            while not json.load(urlopen(f"{address}/api/status?client=tab&{query}"))["preview"]:
                 assert not select.select([connection], [], [], 0.05)[0], connection.recv(1000)
         assert connection.recv(100).startswith(b"HTTP/1.1 503")

@@ -22,7 +22,16 @@ from train.export import export_run
 from train.finetune.comparison import Comparison, compare_models
 from train.finetune.material import Survey, survey_material
 from train.finetune.recipe_file import compose_recipe, list_settings, parse_recipe, time_step, with_steps, write_recipe
-from train.finetune.run_folder import COMPARISON, RECIPE, Plan, check_replaceable, prepare_folder, read_plan, write_plan
+from train.finetune.run_folder import (
+    COMPARISON,
+    RECIPE,
+    Plan,
+    check_replaceable,
+    holding_output,
+    prepare_folder,
+    read_plan,
+    write_plan,
+)
 from train.finetune.settings import (
     Tables,
     choose_bundled_settings,
@@ -98,6 +107,7 @@ def finetune(
         passing_errors(activity or ignore) as show_activity,
         reporting_notes(tell),
         staying_awake(tell),
+        holding_output(folder),
     ):
         tuning = FineTuning(bundle, folder, minutes, end, device, tell, show_step, show_activity)
         start, recipe = tuning.plan(
@@ -222,7 +232,7 @@ class FineTuning:
         """Export the best checkpoint and compare it. The bundle takes its name once its card has the verdict."""
         self.activity("exporting the best checkpoint")
         with staging_folder(self.bundle.parent) as staging:
-            staged = export_run(self.folder, recipe, staging / self.bundle.name)
+            staged = export_run(self.folder, recipe, staging / self.bundle.name, is_private=True)
             comparison = compare_models(recipe, start, staged, self.folder / COMPARISON, self.activity)
             config = add_verdict(read_bundle(staged).config, comparison)
             save_config(staged, config)
@@ -238,6 +248,6 @@ def add_verdict(config: BundleConfig, comparison: Comparison) -> BundleConfig:
     summary = config.description
     if not comparison.helped:
         summary += f" It did not beat {comparison.start} on held-out material."
-    held_out = {key: getattr(comparison, key) for key in ("names", "scores", "helped", "outcome")}
+    held_out = {key: getattr(comparison, key) for key in ("scores", "helped", "outcome")}
     card = config.card | {"summary": summary, "measured": comparison.verdict, "held_out": held_out}
     return dataclasses.replace(config, card=card)

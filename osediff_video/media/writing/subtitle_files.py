@@ -15,6 +15,7 @@ import av
 
 from image_core.errors import OutputError
 from image_core.storage.files import replacing
+from osediff_video.files.privacy import make_private
 from osediff_video.media.container import KEEP_BYTES
 from osediff_video.media.cut import Cut
 from osediff_video.media.stream_plan import StreamPlan
@@ -60,12 +61,12 @@ def extract_subtitles(source: Path, plan: StreamPlan, cut: Cut, jumps: Sequence[
     return SubtitleFile(plan, label + SUFFIXES[muxer], written.getvalue())
 
 
-def write_subtitle_files(files: Sequence[SubtitleFile], source: Path, target: Path) -> list[str]:
+def write_subtitle_files(files: Sequence[SubtitleFile], source: Path, target: Path, is_private: bool) -> list[str]:
     """Write the files beside `target`, and return a note on each. Raises OutputError."""
     notes = []
     for file in files:
         try:
-            path = write_subtitle_file(file, source, target)
+            path = write_subtitle_file(file, source, target, is_private)
         except OSError as error:
             raise OutputError(
                 f"{target}: its subtitles cannot be written beside it ({error.strerror}); all finished frames are "
@@ -78,7 +79,7 @@ def write_subtitle_files(files: Sequence[SubtitleFile], source: Path, target: Pa
     return notes
 
 
-def write_subtitle_file(file: SubtitleFile, source: Path, target: Path) -> Path:
+def write_subtitle_file(file: SubtitleFile, source: Path, target: Path, is_private: bool) -> Path:
     """Write a file under the first free name, unless an earlier run has written it. Raises OSError."""
     for ending in number_endings(file.ending):
         path = target.with_name(target.stem + ending)
@@ -89,6 +90,8 @@ def write_subtitle_file(file: SubtitleFile, source: Path, target: Path) -> Path:
         if not (is_reserved or os.path.lexists(path)):
             break
     with replacing(path) as part:
+        if is_private:
+            make_private(part)
         part.write_bytes(file.data)
     return path
 

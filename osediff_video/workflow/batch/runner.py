@@ -13,7 +13,7 @@ from image_core.options.arguments import check_arguments
 from image_core.reporting.activity import doing
 from image_core.reporting.callbacks import passing_errors
 from image_core.upscalers.interface import Upscaler
-from osediff_video.files.target import TargetExistsError, create_folder
+from osediff_video.files.target import TargetExistsError
 from osediff_video.job.awake import staying_awake
 from osediff_video.options.parsing import parse_size
 from osediff_video.run.video import recall_result
@@ -118,8 +118,7 @@ class Runner:
         task = checked.task
         with passing_errors(partial(self.listener.show_progress, task)) as progress:
             try:
-                if task.creates_folder:
-                    create_folder(task.place.parent)
+                task.prepare_folder()
                 outcome = (self._prepare_image(task) if task.is_image else self._prepare_video(task)).run(progress)
             except TargetExistsError as error:  # perhaps another run was quicker
                 again = self.check(task)

@@ -14,6 +14,7 @@ import numpy as np
 from image_core.errors import OutputError
 from image_core.storage.files import replacing
 from osediff_video.files.placing import name_part, remove_leftovers
+from osediff_video.files.privacy import match_privacy
 from osediff_video.files.target import add_number
 from osediff_video.images.geometry import read_geometry
 from osediff_video.media.probe import probe
@@ -60,7 +61,7 @@ def copy_sidecars(source: Path, target: Path, is_video: bool, overwrite: bool = 
             data = adapt_xmp(data, measure_change(source, target, is_video))
         if copy.exists() and copy.read_bytes() != data and (kept := find_moved(target)):  # it may belong to that file
             copy.rename(add_number(copy.with_name(name.replace(target.stem, kept.stem, 1)), os.path.lexists))
-        write_copy(copy, data, sidecar)
+        write_copy(copy, data, sidecar, target)
 
 
 def find_moved(target: Path) -> Path | None:
@@ -76,7 +77,7 @@ def copy_subtitles(source: Path, target: Path) -> None:
         if name.startswith(f"{source.stem}.") and name.lower().endswith(SUBTITLES):
             copy = target.with_name(target.stem + name.removeprefix(source.stem))
             if not copy.exists() and (path := source.with_name(name)).is_file():
-                write_copy(copy, path.read_bytes(), path)
+                write_copy(copy, path.read_bytes(), path, target)
 
 
 def is_newer(copy: Path, original: Path) -> bool:
@@ -173,10 +174,11 @@ def subtract_turn(stated: Orientation, applied: Orientation) -> int:
     return next(fitting, 1)
 
 
-def write_copy(path: Path, data: bytes, original: Path) -> None:
-    """Write a file whole or not at all, with the date of its original."""
+def write_copy(path: Path, data: bytes, original: Path, result: Path) -> None:
+    """Write a file whole or not at all, with the date of its original, and as private as the result."""
     remove_leftovers(path)
     with replacing(path, name_part(path)) as part:
+        match_privacy(part, result)
         part.write_bytes(data)
         status = original.stat()
         with suppress(OSError):  # some network drives refuse

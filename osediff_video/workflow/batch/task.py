@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final, Literal
 from image_core.options.arguments import check_argument
 from image_core.options.upscale import AsPublished, Draws, UpscaleOptions
 from osediff_video.files.suffixes import split_pattern
+from osediff_video.files.target import create_folder
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order, Split
@@ -38,6 +39,7 @@ class Task:
     planned_s: the estimate of its plan, which the job reports until it has measured its rate.
     derived: names of options that a program has chosen, and the user has not; the model's objections are not raised.
     split: what `plan` or `--segments` does of the job; None is all of it.
+    keeps_private: if the source grants nothing to group and others, neither do the result and new folders.
     """
 
     source: Path
@@ -58,6 +60,7 @@ class Task:
     planned_s: float = 0.0
     derived: frozenset[str] = frozenset()
     split: Split | None = None
+    keeps_private: bool = False
 
     def __post_init__(self) -> None:
         for name in ("source", "target", "options", "video", "encoding"):
@@ -77,10 +80,13 @@ class Task:
     def order(self) -> Order:
         """Return the task as its job takes it."""
         video = replace(self.video, uncertainty=str(self.uncertainty[0])) if self.uncertainty else self.video
-        scale = self.options.scale
-        return Order(
-            self.source, self.target, scale, self.encoding, video, self.overwrite, self.restart, split=self.split
-        )
+        order = Order(self.source, self.target, self.options.scale, self.encoding, video, self.overwrite, self.restart)
+        return replace(order, split=self.split, keeps_private=self.keeps_private)
+
+    def prepare_folder(self) -> None:
+        """Create the target's folder if the task says so. Raises OutputError."""
+        if self.creates_folder:
+            create_folder(self.place.parent, self.source.absolute().parent if self.keeps_private else None)
 
 
 @dataclass(frozen=True)

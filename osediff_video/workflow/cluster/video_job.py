@@ -8,7 +8,6 @@ from typing import Any
 
 from image_core.errors import OutputError
 from image_core.storage.files import sha256
-from osediff_video.files.target import create_folder
 from osediff_video.job.begin import plan_run
 from osediff_video.job.ending import confirm_result
 from osediff_video.job.finalize import count
@@ -126,8 +125,7 @@ class VideoJob:
 def plan_video_job(task: Task, settings: FarmOptions) -> VideoJob:
     """Plan a video before anything is started. Raises OSError, MediaError or OutputError where it cannot be made."""
     order = replace(task.order, split=Split(mixed=settings.mixed))
-    if task.creates_folder:
-        create_folder(task.place.parent)
+    task.prepare_folder()
     plan, finished = plan_run(order)
     options = replace(plan.options, **named_files(plan.options))
     known = replace(order, source=order.source.absolute(), target=plan.target, encoding=plan.encoding, options=options)

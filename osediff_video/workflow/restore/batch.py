@@ -12,6 +12,7 @@ from image_core.options.arguments import AnyPath, check_arguments
 from image_core.options.upscale import Engine, Precision
 from image_core.reporting.activity import doing
 from osediff_video.chain import list_image_stages
+from osediff_video.files.privacy import is_private
 from osediff_video.files.suffixes import is_photo, is_video
 from osediff_video.files.target import find_existing
 from osediff_video.planning.room import measure_free_bytes
@@ -103,6 +104,7 @@ def restore(
         between=between,
         on_done=on_done,
         listener=listener,
+        keeps_private=output is None,
     )
     check_output(folder, paths)
     found = find_sources(paths, folder, root=root)
@@ -113,7 +115,11 @@ def restore(
     listener.show_plan(plan)
     if planned:
         planned(plan)
-    return plan if dry_run else run_plan(restorer, plan, update, progress)
+    if dry_run:
+        return plan
+    if output is None and all(is_private(path, folder) for path in paths):
+        folder.mkdir(0o700, exist_ok=True)
+    return run_plan(restorer, plan, update, progress)
 
 
 def plan_items(restorer: Restorer, found: Sequence[RestoreItem], updated: Updated) -> RestoreResult:

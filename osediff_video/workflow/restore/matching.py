@@ -2,18 +2,19 @@
 
 import os
 from collections import defaultdict
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
+from dataclasses import dataclass
 from functools import cached_property, lru_cache
 from pathlib import Path
 from typing import NamedTuple
 
 from osediff_video.job.content import sample_content
 from osediff_video.job.result_record import ResultRecord
-from osediff_video.job.result_store import RECORD, REPORT_FOLDER
+from osediff_video.job.result_store import RECORD, REPORT_FOLDER, locate_part
 from osediff_video.workflow.batch.restore_item import RestoreItem
 from osediff_video.workflow.batch.walk import walk
-from osediff_video.workflow.restore.records import find_in_output, get_restored, read_records
+from osediff_video.workflow.restore.records import PICTURES, find_in_output, get_restored, read_records, remove_pictures
 
 Index = dict[tuple[int, str], list[ResultRecord]]
 """Records by the size and the sample of their source."""
@@ -33,6 +34,7 @@ class Matcher:
     def __init__(self, output: Path, has_settings: Callable[[ResultRecord, RestoreItem], bool]) -> None:
         self.output = output
         self.has_settings = has_settings
+        self.results = Results(output)
         self.owners: dict[str, Path] = {}  # identical sources each get a result of their own
 
     def match(self, item: RestoreItem, target: Path) -> Match:
@@ -73,28 +75,48 @@ class Matcher:
                 continue
             if Path(name).suffix.lower() != suffix.lower() or has_other_source(record, item):
                 continue
-            if record.has_source([item.source]) and (target := self._locate_result(record)):
+            if record.has_source([item.source]) and (target := self.results.locate(record)):
                 yield record, target
-
-    def _locate_result(self, record: ResultRecord) -> Path | None:
-        """Return the result of a record, under its name or another."""
-        if (target := self.output / get_restored(record).target).exists():
-            return target if find_in_output(self.output, target) == record else None
-        paths = (path for path in self._results_by_size.get(record.result.size, ()) if path.exists())
-        unrecorded = (path for path in paths if find_in_output(self.output, path) is None)
-        return next((path for path in unrecorded if record.result.matches([path], exact=True)), None)
 
     @cached_property
     def _index(self) -> Index:
         return index_records(self.output, stamp_records(self.output))
 
+
+@dataclass
+class Results:
+    """Find results in an output folder, which is listed only if one was renamed or is gone."""
+
+    output: Path
+
+    def locate(self, record: ResultRecord) -> Path | None:
+        """Return the result of a record, under its name or another."""
+        if (target := self.output / get_restored(record).target).exists():
+            return target if find_in_output(self.output, target) == record else None
+        paths = (path for path in self._by_size.get(record.result.size, ()) if path.exists())
+        unrecorded = (path for path in paths if find_in_output(self.output, path) is None)
+        return next((path for path in unrecorded if record.result.matches([path], exact=True)), None)
+
     @cached_property
-    def _results_by_size(self) -> dict[int, list[Path]]:
+    def _by_size(self) -> dict[int, list[Path]]:
         found = defaultdict(list)
         for file in walk(self.output):
             if file.kind in ("image", "video"):
                 found[file.path.stat().st_size].append(file.path)
         return found
+
+
+def remove_unused_pictures(output: Path, records: Iterable[ResultRecord]) -> None:
+    """Delete the report's pictures of results that were deleted. records: of those that lack their name.
+
+    A record stays, so that a result counts again if it comes back. Raises OSError or MediaError.
+    """
+    results = Results(output)
+    for record in records:
+        target = output / get_restored(record).target
+        has_pictures = any(locate_part(output, target, part).exists() for part in PICTURES)
+        if has_pictures and results.locate(record) is None:
+            remove_pictures(output, target)
 
 
 def stamp_records(output: Path) -> frozenset[tuple[str, int]]:

@@ -9,6 +9,7 @@ import numpy as np
 from PIL import Image
 
 from image_core.images import ImageArray, to_eight_bit
+from osediff_video.files.privacy import is_owner_only
 from osediff_video.images.image_file import ImageFile, read_image
 from osediff_video.job.result_store import locate_part
 from osediff_video.options.video import VideoOptions
@@ -36,11 +37,17 @@ def write_pictures(output: Path, task: Task, duration_s: float) -> None:
     else:
         before, after = read_frames(task, duration_s / 3)
         needs_copy = True
-    write_jpeg(before, LARGEST_JPEG, locate_part(output, task.target, FULL_BEFORE))
+
+    def create(part: str) -> Path:
+        path = locate_part(output, task.target, part)
+        path.touch(0o600 if is_owner_only(task.target) else 0o666)
+        return path
+
+    write_jpeg(before, LARGEST_JPEG, create(FULL_BEFORE))
     if needs_copy:
-        Image.fromarray(after).save(locate_part(output, task.target, FULL_AFTER), compress_level=1)
-    write_jpeg(before, PREVIEW_SIZE, locate_part(output, task.target, BEFORE))
-    write_jpeg(after, PREVIEW_SIZE, locate_part(output, task.target, AFTER))  # last, as it stands for all
+        Image.fromarray(after).save(create(FULL_AFTER), compress_level=1)
+    write_jpeg(before, PREVIEW_SIZE, create(BEFORE))
+    write_jpeg(after, PREVIEW_SIZE, create(AFTER))  # last, as it stands for all
 
 
 def write_jpeg(picture: ImageArray, most_size: tuple[int, int], path: Path) -> None:

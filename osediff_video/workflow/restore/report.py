@@ -17,7 +17,7 @@ from osediff_video.options.model_labels import label_model
 from osediff_video.options.quoting import join_arguments
 from osediff_video.sources.folder import natural_order
 from osediff_video.workflow.batch.restore_item import RestoreItem
-from osediff_video.workflow.restore.matching import find_root
+from osediff_video.workflow.restore.matching import find_root, remove_unused_pictures
 from osediff_video.workflow.restore.pictures import BROWSER_IMAGES
 from osediff_video.workflow.restore.records import (
     AFTER,
@@ -39,28 +39,36 @@ HOW_TO_REDO = "<p>To follow a suggestion, open the file in the web UI and accept
 
 def write_page(output: Path, others: Sequence[RestoreItem]) -> Path | None:
     """Write the report if there are results. others: the files without one. Raises OutputError."""
-    records = [record for record in read_records(output) if (output / get_restored(record).target).exists()]
-    records.sort(key=order_in_report)
-    if not records:
-        return None
+    records: list[ResultRecord] = []
+    moved_or_gone: list[ResultRecord] = []
+    for record in sorted(read_records(output), key=order_in_report):
+        is_there = (output / get_restored(record).target).exists()
+        (records if is_there else moved_or_gone).append(record)
+    try:
+        remove_unused_pictures(output, moved_or_gone)
+        if moved_or_gone and not records:
+            (output / NAME).unlink(missing_ok=True)
+        return write_records(output, records, others) if records else None
+    except OSError as error:
+        raise OutputError(f"{output / NAME}: cannot be written ({error.strerror})") from error
+
+
+def write_records(output: Path, records: Sequence[ResultRecord], others: Sequence[RestoreItem]) -> Path:
     count = "1 file" if len(records) == 1 else f"{len(records)} files"
     advice = format_advice([get_restored(record) for record in records])
     if any(get_restored(record).suggestions for record in records):
         advice = HOW_TO_REDO + advice
     head = (STATIC / "head.html").read_text(encoding="utf-8")
-    try:
-        for name in ("style.css", "viewer.js"):
-            (output / REPORT_FOLDER / name).write_bytes((STATIC / name).read_bytes())
-        part = name_part(output / REPORT_FOLDER / NAME)  # where a kill leaves it among no results
-        # a name may not be valid UTF-8
-        with replacing(output / NAME, part), part.open("w", encoding="utf-8", errors="replace") as file:
-            file.write(head.format(title=escape(output.name), folder=REPORT_FOLDER, count=count, advice=advice))
-            file.writelines(format_others(output, others))
-            for record in records:
-                file.writelines(format_record(output, record))
-        return output / NAME
-    except OSError as error:
-        raise OutputError(f"{output / NAME}: cannot be written ({error.strerror})") from error
+    for name in ("style.css", "viewer.js"):
+        (output / REPORT_FOLDER / name).write_bytes((STATIC / name).read_bytes())
+    part = name_part(output / REPORT_FOLDER / NAME)  # where a kill leaves it among no results
+    # a name may not be valid UTF-8
+    with replacing(output / NAME, part), part.open("w", encoding="utf-8", errors="replace") as file:
+        file.write(head.format(title=escape(output.name), folder=REPORT_FOLDER, count=count, advice=advice))
+        file.writelines(format_others(output, others))
+        for record in records:
+            file.writelines(format_record(output, record))
+    return output / NAME
 
 
 def order_in_report(record: ResultRecord) -> tuple[Path, object]:

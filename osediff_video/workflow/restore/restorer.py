@@ -42,6 +42,7 @@ class Restorer:
     output, settings, preset, model, overwrite, restart, device, precision, engine, report, only_below, between,
         on_done, listener: as in `restore`.
     models: shared with other restorers, in place of device, precision and engine.
+    keeps_private: as in `Task`.
     """
 
     @check_arguments
@@ -63,6 +64,7 @@ class Restorer:
         on_done: Sequence[str] | None = None,
         models: ModelCache | None = None,
         listener: Listener | None = None,
+        keeps_private: bool = False,
     ) -> None:
         self.output = make_absolute(output)
         base = NO_PRESET if preset is None else read_preset(str(preset))
@@ -70,6 +72,7 @@ class Restorer:
         self.asked.check()
         self.overwrite = overwrite
         self.restart = restart
+        self.keeps_private = keeps_private
         self.records = FolderRecords(self.output, self.asked)
         self.callbacks = Callbacks(listener or Listener(), report)
         self.runner = Runner(
@@ -267,6 +270,7 @@ class Restorer:
             copies_subtitles=video.slowdown == 1 and not video.start_s,  # else their times would be wrong
             planned_s=item.seconds,
             derived=self.asked.unnamed,
+            keeps_private=self.keeps_private,
             item=item,
         )
 
