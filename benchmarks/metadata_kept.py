@@ -56,7 +56,7 @@ ExifTool counts offsets from the start of the file, and chapters end with the pa
 REPORTED = {
     r"ICC.*": "profile|sRGB",
     r"(MPImage\d+:.*|.*:Preview\w+)": "preview image|first of|gain map",
-    r"IFD[1-9]:.*": "first of",
+    r"IFD[1-9]:.*": "preview images|further pages",
     r"XMP.*": "XMP",
     r"IPTC.*": "IPTC",
     r"IPTC\d:.*": "appended",

@@ -88,7 +88,7 @@ class VideoPrinter(Listener):
             self.show_message(f"hint: {advice}")
         for stream in plan.streams:
             if stream.action not in ("copy", "upscale"):
-                self.print_note(str(stream) if stream.lossy else Remark(str(stream)))
+                self.print_note(str(stream) if stream.lossy or stream.action == "extract" else Remark(str(stream)))
         for note in plan.notes:
             self.print_note(note)
 

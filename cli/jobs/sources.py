@@ -23,7 +23,7 @@ from osediff_video.files.suffixes import (
     is_photo,
     split_pattern,
 )
-from osediff_video.files.target import create_folder, default_target, result_name
+from osediff_video.files.target import create_folder, default_target, find_first_page, result_name
 from osediff_video.options.video import VideoOptions
 from osediff_video.sources.kinds import kind_of, left_out, list_visible, without_litter
 from osediff_video.sources.names import resolved_label
@@ -100,9 +100,13 @@ def apply_container(source: Path, target: Path, output: Path | None, container: 
 def without_results(pairs: list[tuple[Path, Path]]) -> list[tuple[Path, Path]]:
     """Return the pairs but for sources that are results of others, which *.mp4 and folders hold on the second day."""
     makers = {target.absolute(): source for source, target in pairs}
-    # one that would be written over itself is refused later, by its name
-    kept = [(source, target) for source, target in pairs if makers.get(source.absolute(), source) == source]
-    if left := [source.name for source, _ in pairs if makers.get(source.absolute(), source) != source]:
+
+    def is_result(source: Path) -> bool:
+        # one that would be written over itself is refused later, by its name
+        return makers.get(find_first_page(source.absolute()), source) != source
+
+    kept = [(source, target) for source, target in pairs if not is_result(source)]
+    if left := [source.name for source, _ in pairs if is_result(source)]:
         say(f"note: left out, as results of others: {', '.join(left[:5])}{', ...' * (len(left) > 5)}")
     return kept
 

@@ -253,6 +253,16 @@ def default_image_target(source: Path, label: str) -> Path:
     return source.parent / f"{source.stem}_{label}.png"
 
 
+def name_page(target: Path, number: int) -> Path:
+    """Return where a further page goes if the result's format holds only one: a_x4.page2.png."""
+    return target.with_stem(f"{target.stem}.page{number}")
+
+
+def find_first_page(path: Path) -> Path:
+    """Return the result that a file from `name_page` belongs to; any other path as it is."""
+    return path.with_name(re.sub(r"(?<=.)\.page\d+(?=\.\w+$)", "", path.name)) if path.name else path
+
+
 def name_edited(target: Path) -> Path:
     """Return the free name under which a file is kept: a (edited).jpg."""
     target = split_pattern(target)[0]

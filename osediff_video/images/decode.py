@@ -18,6 +18,7 @@ from osediff_video.images.heic import decode_heic
 from osediff_video.images.jpeg_end import with_end
 from osediff_video.images.jpeg_metadata import drop_unreadable_segments
 from osediff_video.images.multi_picture import MP_ENTRIES
+from osediff_video.images.pages import list_pages, select_page
 from osediff_video.images.phone import GAIN_MAP, PREVIEW, Attached, find_attached
 from osediff_video.images.record import CREDENTIALS, CREDENTIALS_NAME, find_record
 from osediff_video.images.sampling import read_sampling
@@ -93,6 +94,7 @@ def decode_by_pillow(data: bytes) -> Decoded:
     with open_image(data) as opened:
         more_images = first_of_many(opened)
         result = decode_pixels(opened, data, dict(chunks).get(b"tRNS"), [])
+        result.is_animated = opened.format in ANIMATIONS and getattr(opened, "n_frames", 1) > 1
         result.sampling = read_sampling(opened, data)
         read_embedded(opened, data, chunks, result)
         if result.icc is None and opened.info.get("icc_profile"):  # the colours were converted
@@ -114,7 +116,12 @@ def decode_by_pillow(data: bytes) -> Decoded:
     return result
 
 
-def decode_tiff(data: bytes) -> Decoded:
+def decode_page(start: int, data: bytes) -> Decoded:
+    """Do as `decode` for one of a TIFF's `pages`."""
+    return decode_tiff(select_page(data, start), is_first=False)
+
+
+def decode_tiff(data: bytes, is_first: bool = True) -> Decoded:
     file = TiffBlock.view(data)
     if file.find("main", DNG_VERSION):
         raise ValueError(RAW)
@@ -123,8 +130,10 @@ def decode_tiff(data: bytes) -> Decoded:
     else:
         with open_image(data) as opened:
             result = decode_pixels(opened, data, None, [])
-    if (pages := file.count_pages()) > 1:
-        result.notes.insert(0, f"only the first of {pages} pages or images in the file")
+    if is_first:
+        result.pages = tuple(list_pages(file))
+        if len(file.list_directories()) > 1 + len(result.pages):
+            result.notes.insert(0, "its preview images or masks are left out")
     read_tiff_tags(file, result)
     block = parse_block(result)
     turn = find_turn(block, result.metadata.xmp)
@@ -151,11 +160,9 @@ def first_of_many(opened: Image.Image) -> list[str]:
     if opened.format == "PSD":  # whose frames are its layers
         return ["its layers are merged"] if count > 1 else []
     opened.seek(0)
-    if count < 2:
+    if count < 2 or opened.format in ANIMATIONS:
         return []
-    if opened.format in ANIMATIONS:
-        return [f"only the first of {count} images of the animation; `osediff-video upscale` makes them all"]
-    return [f"only the first of {count} pages or images in the file"]
+    return [f"only the first of {count} views or images in the file"]
 
 
 def decode_pixels(opened: Image.Image, data: bytes, clear: bytes | None, notes: list[str]) -> Decoded:

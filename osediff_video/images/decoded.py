@@ -18,6 +18,7 @@ class Decoded:
     """Hold a decoded image, upright.
 
     color: (H, W, 3) RGB, or (H, W) for grey. notes: sentences on what differs from the file.
+    pages: the offsets of a TIFF's further pages. is_animated: the file has further frames.
     """
 
     color: ImageArray
@@ -27,6 +28,8 @@ class Decoded:
     metadata: Metadata = field(default_factory=Metadata)
     notes: list[str] = field(default_factory=list)
     sampling: Sampling = "lossless"
+    pages: tuple[int, ...] = ()
+    is_animated: bool = False
 
 
 def check_memory(width: int, height: int) -> None:

@@ -9,6 +9,9 @@ from numpy.typing import NDArray
 from osediff_video.types import ImageArray, Plane
 from osediff_video.types.frame import Frame, Samples
 
+LEAST_VARYING_SHARE = 0.1
+"""Of neighbouring pixels. Under a sprite lies one colour."""
+
 
 def extend_colors(image: ImageArray, alpha: Plane | None) -> ImageArray:
     """Give what is wholly transparent the colours beside it; all other pixels stay as they are.
@@ -21,6 +24,14 @@ def extend_colors(image: ImageArray, alpha: Plane | None) -> ImageArray:
     weight = alpha.astype(np.float32)[..., None] / np.float32(np.iinfo(alpha.dtype).max)
     filled = np.rint(filled_from(image.astype(np.float32) * weight, weight))
     return cast(ImageArray, np.where(alpha[..., None] > 0, image, filled.astype(image.dtype)))
+
+
+def hides_picture(image: ImageArray, alpha: Plane) -> bool:
+    """Return whether the colours under an alpha of 0 vary as a picture's do: games keep gloss or glow in alpha."""
+    is_hidden = (alpha[:, 1:] == 0) & (alpha[:, :-1] == 0)
+    if not (is_hidden.any() and alpha.any()):
+        return False
+    return bool((image[:, 1:][is_hidden] != image[:, :-1][is_hidden]).any(axis=1).mean() > LEAST_VARYING_SHARE)
 
 
 def filled_from(colors: NDArray[np.float32], weight: NDArray[np.float32]) -> NDArray[np.float32]:

@@ -3,7 +3,7 @@
 import os
 import struct
 import warnings
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 
 from image_core.errors import ImageError, OutputError, ReadError
 from image_core.images import get_white, resize_bicubic, to_eight_bit
+from image_core.storage.files import flush_to_disk
 from image_core.storage.reading import retry_read
 from osediff_video.files.placing import name_part, put_in_place
 from osediff_video.files.suffixes import RAW_IMAGES, is_video
@@ -27,12 +28,14 @@ from osediff_video.images.conversion import (
     describe_compositing,
     flatten_picture,
 )
-from osediff_video.images.decode import RAW, decode, first_line
+from osediff_video.images.decode import RAW, decode, decode_page, first_line
+from osediff_video.images.decoded import Decoded
 from osediff_video.images.edges import extend_colors
 from osediff_video.images.encode import SIXTEEN_BIT, encode
 from osediff_video.images.hdr_stills import SRGB_TAGS, is_like_srgb, parse_color, tag_color, to_full_range
 from osediff_video.images.metadata import JPEG, TIFF, XMP_ROOM, Metadata, describe_losses
-from osediff_video.images.phone import NOTHING, without_claims
+from osediff_video.images.pages import append_pages, flatten_exif
+from osediff_video.images.phone import MOVING_PART, NOTHING, without_claims
 from osediff_video.images.pixel_limit import read_without_pixel_limit
 from osediff_video.images.record import Record, with_record
 from osediff_video.images.sampling import Sampling
@@ -57,6 +60,7 @@ class ImageFile:
     notes: sentences on what differs from the file.
     record: what was done with it, written where the format has room for it.
     sampling: how much colour detail the source had, which a JPEG, WebP or AVIF keeps.
+    pages, is_animated: as in `Decoded`.
     """
 
     image: ImageArray
@@ -68,6 +72,8 @@ class ImageFile:
     notes: tuple[str, ...] = ()
     record: Record | None = None
     sampling: Sampling = "4:2:0"
+    pages: tuple[int, ...] = ()
+    is_animated: bool = False
 
     @property
     def color(self) -> ColorTags:
@@ -151,7 +157,8 @@ class ImageFile:
         if attached.names and not (attached.data and suffix in JPEG):
             metadata = replace(result.metadata, attached=NOTHING, xmp=without_claims(result.metadata.xmp))
             result = replace(result, metadata=metadata)
-            lost.append(f"left out: {', '.join(attached.names)}{'; a .jpg takes it over' if attached.data else ''}")
+            if names := [name for name in attached.names if not (name == MOVING_PART and attached.video)]:
+                lost.append(f"left out: {', '.join(names)}{'; a .jpg takes it over' if attached.data else ''}")
         metadata, unheld = result.metadata.fit(suffix)
         result = replace(result, metadata=metadata)
         if result.exif and suffix == ".bmp":
@@ -181,12 +188,29 @@ def read_image(path: Path, *, was_readable: bool = False) -> ImageFile:
 
     was_readable: a file that is gone is waited for, as on a disk that reconnects.
     """
+    with reporting_damage(path):
+        if path.suffix.lower() in RAW_IMAGES and path.is_file():
+            raise ValueError(RAW)  # several of them look like a TIFF with a small preview
+        data = retry_read(path, path.read_bytes, was_readable=was_readable)
+        return wrap_decoded(read_without_pixel_limit(decode, data))
+
+
+def read_pages(path: Path, pages: Sequence[int]) -> Iterator[ImageFile]:
+    """Yield the further `pages` of a file. Raises ImageError."""
+    data = retry_read(path, path.read_bytes, was_readable=True)
+    for number, start in enumerate(pages, 2):
+        with reporting_damage(f"{path}, page {number}"):
+            page = wrap_decoded(read_without_pixel_limit(partial(decode_page, start), data))
+        yield page
+
+
+@contextmanager
+def reporting_damage(path: Path | str) -> Iterator[None]:
+    """Turn whatever reading an image raises into ImageError."""
     try:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")  # what Pillow mutters of malformed metadata
-            if path.suffix.lower() in RAW_IMAGES and path.is_file():
-                raise ValueError(RAW)  # several of them look like a TIFF with a small preview
-            result = read_without_pixel_limit(decode, retry_read(path, path.read_bytes, was_readable=was_readable))
+            yield
     except ReadError:
         raise
     except FileNotFoundError as error:
@@ -194,16 +218,20 @@ def read_image(path: Path, *, was_readable: bool = False) -> ImageFile:
     except MemoryError as error:
         raise ImageError(f"{path}: not enough memory for this image ({error or 'none is left'})") from error
     except Exception as error:  # decoders of malformed files raise what they happen to meet
-        hint = "; osediff-video upscale makes videos" if is_video(path) else ""
+        hint = "; osediff-video upscale makes videos" if is_video(Path(path)) else ""
         raise ImageError(f"{path}: not a readable image: {first_line(error)}{hint}") from error
+
+
+def wrap_decoded(result: Decoded) -> ImageFile:
     color: NDArray[Any]
     color, is_grey = result.color, result.color.ndim == 2
     if not color.size:
-        raise ImageError(f"{path}: not a readable image: it has no pixels")
+        raise ValueError("it has no pixels")
     image = cast(ImageArray, np.repeat(color[..., None], 3, axis=-1) if is_grey else np.ascontiguousarray(color))
     alpha = None if result.alpha is None else cast(Plane, np.ascontiguousarray(result.alpha))
     notes = tuple(dict.fromkeys(result.notes))
-    return ImageFile(image, alpha, result.icc, result.exif, is_grey, result.metadata, notes, sampling=result.sampling)
+    file = ImageFile(image, alpha, result.icc, result.exif, is_grey, result.metadata, notes, sampling=result.sampling)
+    return replace(file, pages=result.pages, is_animated=result.is_animated)
 
 
 def write_image(path: Path, image: ImageFile, *, overwrite: bool = False) -> None:
@@ -216,15 +244,23 @@ def write_image(path: Path, image: ImageFile, *, overwrite: bool = False) -> Non
 
 
 @contextmanager
-def writing_beside(path: Path, image: ImageFile, is_private: bool = False) -> Iterator[Path]:
-    """Yield a hidden file with an image for `path`, which is removed unless it is renamed. Raises OutputError."""
+def writing_beside(
+    path: Path, image: ImageFile, is_private: bool = False, pages: Iterable[ImageFile] | None = None
+) -> Iterator[Path]:
+    """Yield a hidden file with an image for `path`, which is removed unless it is renamed. Raises OutputError.
+
+    pages: the further ones of a TIFF.
+    """
     part = name_part(path)
     try:
         with open(part, "xb", opener=partial(os.open, mode=0o600 if is_private else 0o666)) as file:
-            metadata = written_metadata(image, path.suffix)
-            file.write(encode(pixels_of(image), path.suffix, image.icc, image.exif, metadata, image.sampling))
+            file.write(encode_image(image, path.suffix))
             file.flush()
             os.fsync(file.fileno())  # for frames on macOS, one `sync_folder` then flushes the drive's cache
+        if pages is not None:
+            flattened = (replace(page, exif=flatten_exif(page.exif, image.exif)) for page in pages)
+            append_pages(part, (encode_image(page, path.suffix) for page in flattened))
+            flush_to_disk(part)
         yield part
     except (OSError, ValueError, RuntimeError, SystemError, struct.error, KeyError) as error:
         raise OutputError(f"{path}: cannot write this image: {first_line(error)}") from error
@@ -233,6 +269,10 @@ def writing_beside(path: Path, image: ImageFile, is_private: bool = False) -> It
     finally:
         with suppress(OSError):  # a card that was locked meanwhile; the first error is the one to read
             part.unlink(missing_ok=True)
+
+
+def encode_image(image: ImageFile, suffix: str) -> bytes:
+    return encode(pixels_of(image), suffix, image.icc, image.exif, written_metadata(image, suffix), image.sampling)
 
 
 def written_metadata(image: ImageFile, suffix: str) -> Metadata:

@@ -4,11 +4,14 @@ In a JPEG the XMP says how long they are. Neither changes with the image's size,
 so that another JPEG takes them as they are: https://developer.android.com/media/platform/motion-photo-format.
 """
 
+import io
 import re
 from dataclasses import dataclass
+from itertools import takewhile
 
 from osediff_video.images.multi_picture import START, appended_images, end_of_jpeg, segments
 from osediff_video.images.record import CREDENTIALS
+from osediff_video.metadata.boxes import locate_boxes
 
 GAIN_MAP, MOVING_PART = "its HDR gain map", "its moving part"
 DEPTH_MAP, PREVIEW = "its depth map", "its preview image"
@@ -28,12 +31,13 @@ class Attached:
     """Hold what lies behind an image.
 
     names: what it is. data: as it stands there; nothing where it cannot go on. segment: of the image's own header,
-    which announces an ISO gain map.
+    which announces an ISO gain map. video: the moving part as a file of its own.
     """
 
     names: tuple[str, ...] = ()
     data: bytes = b""
     segment: bytes = b""
+    video: bytes = b""
 
 
 NOTHING = Attached()
@@ -52,10 +56,23 @@ def find_attached(data: bytes, xmp: bytes | None, turned: bool, known: tuple[str
         names.append(MOVING_PART)
     if not names and behind.strip(b"\0\xff") and CREDENTIALS not in behind:
         names.append(name_trailer(data, behind))
+    video = find_video(behind if is_jpeg else data[8:]) if MOVING_PART in names else b""
     if not names or PREVIEW in names or (turned and {GAIN_MAP, DEPTH_MAP} & {*names}):
-        return Attached(tuple(names))
+        return Attached(tuple(names), video=video)
     found = (data[start:end] for _, start, end in (segments(data) if is_jpeg else ()))
-    return Attached(tuple(names), behind, next((part for part in found if part.startswith(ISO_GAIN_MAP, 4)), b""))
+    return Attached(
+        tuple(names), behind, next((part for part in found if part.startswith(ISO_GAIN_MAP, 4)), b""), video
+    )
+
+
+def find_video(data: bytes) -> bytes:
+    """Return the first MP4 or MOV file in some data, without what follows it."""
+    for found in re.finditer(rb"\0\0\0.ftyp", data, re.DOTALL):
+        rest = data[found.start() :]
+        boxes = list(takewhile(lambda box: box.kind.isalnum(), locate_boxes(io.BytesIO(rest))))
+        if {b"moov", b"mdat"} <= {box.kind for box in boxes}:
+            return rest[: max(box.end for box in boxes if box.kind in (b"moov", b"mdat"))]
+    return b""
 
 
 def name_trailer(data: bytes, behind: bytes) -> str:

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
+import numpy as np
 from humanize import naturalsize
 
 from image_core.device.free_memory import free_ram
@@ -15,6 +16,7 @@ from image_core.upscalers.interface import Size, Upscaler
 from osediff_video.color.curves import HARDLY, apply_curves
 from osediff_video.color.fading import find_obstacle, fit_curves, sample_tones
 from osediff_video.images.alpha import upscale_alpha
+from osediff_video.images.edges import hides_picture
 from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import ImageFile
 from osediff_video.images.parts import upscale_in_parts
@@ -76,11 +78,18 @@ def restore_file(
             return published_file(upscaler, file, wish)
         upscaler = upscaler.for_factor(factor_between(file.image.shape, size))
         options = upscaler.options
-        source, notes = restore_color(file.model_input, options.restore_color, file.alpha, options.force_color)
-        upscaled = filter_image(source, upscale_in_parts(upscaler, source, size), stages)
-        if not file.is_grey:  # which is written with one channel
-            upscaled = keep_grey(source, upscaled)
-        alpha = None if file.alpha is None else upscale_alpha(upscaler, file.alpha, (len(upscaled), upscaled.shape[1]))
+
+        def upscale(image: ImageArray) -> tuple[ImageArray, list[str]]:
+            source, notes = restore_color(image, options.restore_color, file.alpha, options.force_color)
+            upscaled = filter_image(source, upscale_in_parts(upscaler, source, size), stages)
+            return upscaled if file.is_grey else keep_grey(source, upscaled), notes  # grey is written as one channel
+
+        upscaled, notes = upscale(file.model_input)
+        alpha = None
+        if file.alpha is not None:
+            alpha = upscale_alpha(upscaler, file.alpha, (len(upscaled), upscaled.shape[1]))
+            if hides_picture(file.image, file.alpha):  # what is visible still gets no fringe from it
+                upscaled = np.where(alpha[..., None] > 0, upscaled, upscale(file.image)[0])
         result = file.with_image(upscaled, alpha)
         is_generated = upscaler.generative or bool(upscaler.options.faces)
         text = describe(upscaler.identity, file.image.shape[0], size[0]) if record else None

@@ -30,8 +30,10 @@ def check_order(order: Order, creates_folder: bool = False) -> None:
     check_target(order.source, order.target, replaceable, order.encoding.frames, creates_folder, kept)
 
 
-def plan_run(order: Order, creates_folder: bool = False) -> tuple[VideoPlan, ResultRecord | None]:
-    """Open and plan everything. creates_folder: as in `check_target`.
+def plan_run(
+    order: Order, creates_folder: bool = False, thorough: bool = True
+) -> tuple[VideoPlan, ResultRecord | None]:
+    """Open and plan everything. creates_folder, thorough: as in `plan_video`.
 
     Returns the plan, and the record of an earlier result at the target. Raises MediaError, OutputError or
     OutOfMemoryError.
@@ -41,7 +43,7 @@ def plan_run(order: Order, creates_folder: bool = False) -> tuple[VideoPlan, Res
     if earlier := find_earlier(order):
         return plan_video(replace(order, overwrite=True), room=False), earlier
     is_whole = order.split is None or order.split.segments is None
-    plan = plan_video(as_begun(order), room=is_whole, creates_folder=creates_folder)
+    plan = plan_video(as_begun(order), room=is_whole, creates_folder=creates_folder, thorough=thorough)
     check_not_in_use(plan.target)
     check_memory(plan.encoder, order.encoding, plan.info.frame_count_estimate)
     return replace(plan, notes=(*plan.notes, *check_file_size(plan))), None

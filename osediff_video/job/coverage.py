@@ -149,6 +149,8 @@ def choose_tolerance(plan: VideoPlan, results: Seconds) -> float:
     deinterlacer = getattr(plan.source, "deinterlace", None)
     if deinterlacer and deinterlacer.repeats:  # inverse telecine spreads four frames over the time of five
         return float(1 / plan.info.frame_rate)
+    if plan.info.first_field:
+        return 0.6 * step_s
     if plan.info.codec in FIELD_PICTURES:  # a progressive video may have interlaced sections
         return min(0.6 * step_s, LONGEST_FIELD_S)
     return ROUNDING_S

@@ -13,6 +13,7 @@ from image_core.storage.files import flush_to_disk, sync_folder
 from image_core.storage.reading import RETRIED
 from osediff_video.files.privacy import make_private
 from osediff_video.files.suffixes import PIPE
+from osediff_video.files.target import create_folder
 from osediff_video.images.record import describe
 from osediff_video.job.content import describe_source
 from osediff_video.job.coverage import Gap, add_gaps, collect_faults, describe_gaps, find_gaps, read_source_times
@@ -22,25 +23,31 @@ from osediff_video.job.gaps import drop_gaps
 from osediff_video.job.result_record import ResultRecord
 from osediff_video.job.track import Track, video_track
 from osediff_video.media.appearance import level_differences, tag_differences, time_differences
+from osediff_video.media.audio_changes import list_audio_differences
 from osediff_video.media.cut import Cut
 from osediff_video.media.file_tags import timecode_at
 from osediff_video.media.gif_tags import gif_tags, with_record
-from osediff_video.media.payload import Payloads
 from osediff_video.media.probe import as_coded, probe
 from osediff_video.media.reading.packet_times import PacketTimes
 from osediff_video.media.reading.reader import VideoSource
+from osediff_video.media.side_data import CAPTIONS
+from osediff_video.media.stream_plan import StreamPlan
 from osediff_video.media.verify import Verification, verify
 from osediff_video.media.writing.assemble import Assembled, Assembly, assemble
 from osediff_video.media.writing.export import export_gif
 from osediff_video.media.writing.frames import export_folder
 from osediff_video.media.writing.headers import decoding_differences
+from osediff_video.media.writing.losses import holds_captions
 from osediff_video.media.writing.reencode import PassProgress
 from osediff_video.media.writing.segment import Segment
-from osediff_video.media.writing.subtitle_files import write_subtitle_files
+from osediff_video.media.writing.side_files import SideFile, extract_captions, extract_streams, place_side_files
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.sources.identity import files_of
 from osediff_video.sources.sampling import find_sampling
 from osediff_video.types import Faults, Jump, number_of
+
+SIDE_FOLDER = "beside"
+LOSSY_AUDIO = ("aac", "libopus")
 
 
 def count(segments: list[Segment]) -> int:
@@ -86,23 +93,24 @@ def finish_job(plan: VideoPlan, job: Job, progress: PassProgress, complete: Comp
         announce("writing the result")
         assembled = join_segments(assembly_of(plan, track, cut, jumps, made), part, plan)
         announce("verifying the result")
-        check = verify_result(plan, part, assembled.payloads, track, segments, cut, faults, stored)
-        notes += [*track_notes, *assembled.notes]
-        subtitles = assembled.subtitles
+        streams = assembled.streams
+        notes += [*track_notes, *assembled.notes, *describe_revisions(plan, streams)]
+        check = verify_result(plan, part, assembled, track, segments, cut, faults, stored)
     else:
         export_images(plan, job.folder, segments, part, made, progress)
         check = None
-        subtitles = ()
+        streams = list(plan.streams)
     if gaps:
         check = report_gaps(check, count(segments), plan, gaps)
     notes += copy_date(plan.path, part) if plan.options.keep_date else []
     notes += describe_retries(plan)
+    side_files = extract_content(plan, streams, cut, jumps, job.folder / SIDE_FOLDER)
     job.check_sources()
     if check is not None and not check.ok:
         return Ending(part, check, notes, faults)
     if plan.is_private:
         make_private(part)
-    notes += write_subtitle_files(subtitles, plan.path, plan.target, plan.is_private)
+    notes += place_side_files(side_files, plan.path, plan.target, plan.is_private)
     notes += rename_to_target(plan, part, job, faults, notes, complete)
     try:
         job.remove()
@@ -122,6 +130,32 @@ def join_segments(assembly: Assembly, part: Path, plan: VideoPlan) -> Assembled:
             f"{plan.target}: is too large for this file system (FAT32 holds 4 GB); move {part.parent.name} to another "
             "disk, and run the command with its output there"
         ) from error
+
+
+def describe_revisions(plan: VideoPlan, streams: list[StreamPlan]) -> list[str]:
+    """Return a note on each stream that was not written as planned. Raises OutputError for a loss with `strict`."""
+    revised = [now for before, now in zip(plan.streams, streams, strict=True) if now.action != before.action]
+    if plan.options.strict and (lossy := [stream for stream in revised if stream.to in LOSSY_AUDIO]):
+        raise OutputError(
+            f"{plan.target}: with --strict nothing may be lost, but {lossy[0]}; all finished frames are kept: run the "
+            "command again with an output in .mkv, or without --strict"
+        )
+    return list(map(str, revised))
+
+
+def extract_content(
+    plan: VideoPlan, streams: list[StreamPlan], cut: Cut, jumps: tuple[Jump, ...], folder: Path
+) -> list[SideFile]:
+    """Write what the result cannot hold to files in a folder of the job. Raises OutputError or MediaError."""
+    has_captions = CAPTIONS in plan.info.extras and not holds_captions(plan.encoder.codec, plan.suffix)
+    if not (has_captions or any(stream.action == "extract" for stream in streams)):
+        return []
+    announce("writing what the result cannot hold")
+    create_folder(folder)
+    files = extract_streams(plan.path, streams, cut, jumps, folder)
+    if has_captions and isinstance(plan.source, VideoSource):
+        files += extract_captions(plan.source, cut, folder)
+    return files
 
 
 def cut_of(plan: VideoPlan, segments: list[Segment]) -> Cut:
@@ -163,13 +197,14 @@ def assembly_of(plan: VideoPlan, track: Track, cut: Cut, jumps: tuple[Jump, ...]
         is_constant=track.is_constant,
         tags=plan.recording.tags,
         factors=(plan.width / plan.info.width, plan.height / plan.info.height),
+        projection=plan.info.projection,
     )
 
 
 def verify_result(
     plan: VideoPlan,
     part: Path,
-    payloads: Payloads,
+    assembled: Assembled,
     track: Track,
     segments: list[Segment],
     cut: Cut,
@@ -182,16 +217,17 @@ def verify_result(
     """
     shift = cut.shift_result(track.time_base)
     times = sorted(pts - shift for segment in track.segments for pts in segment.order)
-    check = verify(plan.path, track.time_base, part, times, plan.streams, cut, payloads)
+    check = verify(plan.path, track.time_base, part, times, assembled.streams, cut, assembled.payloads)
     if not check.same_images:
         raise OutputError(
             f"{part}: holds other frames than were encoded; the disk or the memory of this machine may be faulty. All "
             "finished segments are kept: run the same command again"
         )
-    source, result = plan.source, probe(part)
+    source, result = plan.source, probe(part, samples_size=False)
     result = as_coded(result) if plan.options.keep_rotation else result
     expected = replace(plan.info, color=plan.encoder.color) if plan.encoder.is_tone_mapped else plan.info
     differences = [*tag_differences(expected, result), *decoding_differences(part, track.segments, track.folder)]
+    differences += list_audio_differences(part, assembled.excerpts, check.shift_s)
     finer = plan.info.time_base * cut.slowdown / plan.encoder.time_base
     coarse = (
         [replace(one, order=tuple(round(pts / finer) for pts in one.order)) for one in segments]

@@ -54,7 +54,7 @@ def write_first_pass(folder: Path, first_pass: FirstPass) -> None:
         "order": order_values(first_pass.order),
         "bookmarks": [None if mark is None else asdict(mark) for mark in first_pass.bookmarks],
         "faults": asdict(first_pass.faults),
-        "jumps": [[str(jump.at_s), str(jump.by_s)] for jump in first_pass.jumps],
+        "jumps": [[str(jump.at_s), str(jump.by_s), jump.position] for jump in first_pass.jumps],
     }
     try:
         write_sealed(folder / FILE, values)
@@ -80,7 +80,7 @@ def read_first_pass(folder: Path) -> FirstPass | None:
             tuple(None if mark is None else Bookmark(**mark) for mark in values["bookmarks"]),
             tuple(values["cuts"]),
             Faults(**values["faults"]),
-            tuple(Jump(Fraction(at_s), Fraction(by_s)) for at_s, by_s in values["jumps"]),
+            tuple(Jump(Fraction(at_s), Fraction(by_s), *position) for at_s, by_s, *position in values["jumps"]),
             tuple(amounts and Controls(*amounts) for amounts in values.get("damage", ())),
             tuple(map(parse_curves, values.get("curves", ()))),
         )

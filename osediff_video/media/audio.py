@@ -1,5 +1,6 @@
 """Transcode audio that the container cannot hold, to a channel layout and sample rate that the encoder supports."""
 
+from collections import defaultdict
 from dataclasses import replace
 from fractions import Fraction
 
@@ -12,8 +13,11 @@ from av.audio.stream import AudioStream
 from av.container import OutputContainer
 from av.packet import Packet
 
+from osediff_video.media.audio_changes import ExcerptRecorder
 from osediff_video.media.cut import Cut
+from osediff_video.media.reading.audio_decoder import AudioDecoder, describe_form
 from osediff_video.media.remux import StreamCopy
+from osediff_video.media.stream_plan import TV_SAMPLE_RATE, StreamPlan
 
 LAYOUTS = {
     "aac": ("mono", "stereo", "3.0", "4.0", "5.0", "5.1", "7.1"),
@@ -29,6 +33,10 @@ USUAL_LAYOUTS = ("mono", "stereo", "2.1", "4.0", "5.0", "5.1", "6.1", "7.1")
 
 OPUS_RATE = 48000
 BITS_A_CHANNEL = 96_000
+
+MOST_OVERLAP_S = 0.5
+LASTING_S = 0.5
+"""Fewer seconds of more channels or a higher rate may be damage."""
 
 LEAD_IN_S = 2
 """Decoded on both sides of a part: decoders need earlier packets and lag, and a WMA packet can last a second."""
@@ -79,23 +87,37 @@ def trimmed(frame: AudioFrame, cut: Cut) -> AudioFrame | None:
 class AudioTranscoder(StreamCopy):
     """Decode audio and encode it again at a high bitrate."""
 
-    def __init__(
-        self, stream: AudioStream, output: OutputContainer, cut: Cut, codec: str, rate: int | None = None
-    ) -> None:
-        self.decoder, self.cut = stream.codec_context, cut
-        self.layout = encodable_layout(self.decoder.layout, codec)
-        self.rate = encodable_rate(rate or self.decoder.sample_rate, codec)
+    def __init__(self, stream: AudioStream, output: OutputContainer, cut: Cut, plan: StreamPlan) -> None:
+        source = stream.codec_context
+        self.decoder = AudioDecoder()
+        self.cut = cut
+        self.codec = codec = plan.to
+        self.layout = encodable_layout(AudioLayout(plan.layout) if plan.layout else source.layout, codec)
+        self.rate = encodable_rate(plan.sample_rate or source.sample_rate, codec)
         added = output.add_stream(codec, rate=self.rate, layout=self.layout)
         assert isinstance(added, AudioStream)
         self.stream = self.encoder = added
-        if codec == "flac" and is_deep(self.decoder):
+        if codec == "flac" and is_deep(source):
             added.codec_context.format = "s32"
         if codec in ("aac", "libopus"):
             added.codec_context.bit_rate = BITS_A_CHANNEL * AudioLayout(self.layout).nb_channels
         self.resampler: AudioResampler | None = None
-        self.form: tuple[str, str, int] | None = None
-        self.end: tuple[int | None, Fraction | None] = None, None
+        self.form: object = None
         self.shifted = round(cut.shift_s * self.rate)
+        self.fitting = self.rate, self.layout  # what the present frames need
+        self.seconds: dict[tuple[int, str], float] = defaultdict(float)
+        self.recorder = ExcerptRecorder(cut)
+        self.taken_until_s = Fraction(0)  # the middle of the latest frame
+
+    def complete_plan(self, plan: StreamPlan) -> StreamPlan:
+        """Return the plan with room for the channels and the sample rate of the whole track, once it was read."""
+        lasting = [form for form, seconds in self.seconds.items() if seconds >= LASTING_S]
+        if not lasting or (len(self.seconds) == 1 and not plan.layout):
+            return plan
+        layouts = [self.layout, *(layout for _, layout in lasting)]
+        layout = max(layouts, key=LAYOUTS[plan.to].index)
+        rate = max(self.rate, encodable_rate(min(TV_SAMPLE_RATE, max(rate for rate, _ in lasting)), plan.to))
+        return plan if (rate, layout) == (self.rate, self.layout) else replace(plan, sample_rate=rate, layout=layout)
 
     def convert(self, packet: Packet) -> list[Packet]:
         return self.decoded(packet) if self.is_within(packet) else []
@@ -111,22 +133,20 @@ class AudioTranscoder(StreamCopy):
 
     def decoded(self, packet: Packet | None) -> list[Packet]:
         """Return what becomes of a packet, or of what the decoder still holds."""
-        try:
-            frames = self.decoder.decode(packet)
-        except av.FFmpegError:
-            return []  # as a player would: silence for one packet
-        return [encoded for frame in frames for encoded in self.encoded(frame)]
+        return [encoded for frame in self.decoder.decode(packet) for encoded in self.encoded(frame)]
 
     def encoded(self, frame: AudioFrame) -> list[Packet]:
-        if frame.pts is None:  # as the last one of some decoders is
-            frame.pts, frame.time_base = self.end
-        if frame.pts is not None and frame.time_base:
-            # in samples: some containers count so coarsely that shorter frames of the encoder would share their times
-            frame.pts = round(frame.pts * frame.time_base * frame.sample_rate)
-            frame.time_base = Fraction(1, frame.sample_rate)
-            self.end = frame.pts + frame.samples, frame.time_base
-        form = frame.format.name, frame.layout.name, frame.sample_rate
+        form = self.decoder.context, describe_form(frame)
+        has_changed = self.form not in (None, form)
+        time_s = Fraction(frame.pts or 0, frame.sample_rate)
+        if has_changed and 0 < self.taken_until_s - time_s < MOST_OVERLAP_S:
+            return []  # two recordings overlap where they are joined
+        self.taken_until_s = time_s + Fraction(frame.samples, 2 * frame.sample_rate)
         rest = self.resampled(None) if form != self.form else []  # broadcasts change from stereo to 5.1 and back
+        if form != self.form:
+            self.fitting = frame.sample_rate, encodable_layout(frame.layout, self.codec)
+        self.seconds[self.fitting] += frame.samples / frame.sample_rate
+        self.recorder.add(frame, has_changed)
         self.form = form
         return rest + self.resampled(frame)
 

@@ -11,9 +11,11 @@ import numpy as np
 from av.audio.resampler import AudioResampler
 from av.audio.stream import AudioStream
 from av.container import InputContainer
+from av.packet import Packet
 from numpy.typing import NDArray
 
 from osediff_video.media.container import open_container, readable_packets
+from osediff_video.media.reading.audio_decoder import AudioDecoder, describe_form
 
 SAMPLE_RATE = 8000
 """In Hz: offsets are resolved to an eighth of a millisecond."""
@@ -140,14 +142,19 @@ def stamped_samples(path: Path, index: int | None, from_s: Fraction | None = Non
             first_s = from_s
             with suppress(av.FFmpegError):  # then it is read from the beginning
                 container.seek(round(from_s * 1_000_000))
-        resampler = AudioResampler("flt", "mono", SAMPLE_RATE, threads=1)
-        for packet in () if stream is None else readable_packets(container, [stream]):
-            with suppress(av.FFmpegError, ValueError):  # a resampler takes frames of one form only
-                for frame in packet.decode():
-                    for piece in resampler.resample(frame):
-                        if piece is None or piece.pts is None or piece.time_base is None:
-                            continue
-                        time_s = piece.pts * Fraction(piece.time_base)
-                        if time_s > FARTHEST_S + first_s:
-                            return
-                        yield time_s, piece.to_ndarray()[0]
+        for time_s, samples in downmix(readable_packets(container, [stream])) if stream else ():
+            if time_s > FARTHEST_S + first_s:
+                return
+            yield time_s, samples
+
+
+def downmix(packets: Iterable[Packet]) -> Iterator[Piece]:
+    decoder = AudioDecoder()
+    frames = (frame for packet in packets for frame in decoder.decode(packet))
+    for _, run in itertools.groupby(frames, describe_form):
+        resampler = AudioResampler("flt", "mono", SAMPLE_RATE, threads=1)  # which takes frames of one form only
+        for frame in run:
+            with suppress(av.FFmpegError, ValueError):
+                for piece in resampler.resample(frame):
+                    if piece is not None and piece.pts is not None and piece.time_base is not None:
+                        yield piece.pts * Fraction(piece.time_base), piece.to_ndarray()[0]

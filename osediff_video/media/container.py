@@ -6,6 +6,7 @@ from fractions import Fraction
 from pathlib import Path
 
 import av
+from av.audio.stream import AudioStream
 from av.container import InputContainer
 from av.packet import Packet
 from av.stream import Disposition, Stream
@@ -15,8 +16,11 @@ from image_core.errors import MediaError
 from image_core.storage.reading import describe_failure
 from osediff_video.files.suffixes import PIPE
 from osediff_video.media.demuxing.feed import Feed
+from osediff_video.media.demuxing.hevc_layers import hide_unreadable_layers
+from osediff_video.media.demuxing.programme import Programme, find_programme
 from osediff_video.media.demuxing.stdin import Replay, standard_input
-from osediff_video.media.demuxing.timeline import with_true_stamps
+from osediff_video.media.demuxing.successors import excuse_switches, join_successors
+from osediff_video.media.demuxing.timeline import with_browser_delays, with_true_stamps
 
 DECODER_THREADS = 4
 IO_TIMEOUT_S = 60.0
@@ -51,18 +55,21 @@ def reason(error: Exception) -> str:
 
 
 @contextmanager
-def open_container(path: Path, *, packets_only: bool = False) -> Iterator[InputContainer]:
+def open_container(
+    path: Path, *, packets_only: bool = False, programme: Programme | None = None
+) -> Iterator[InputContainer]:
     """Open a video for reading; `-` is standard input. Raises MediaError for anything that cannot be opened.
 
     packets_only: FFmpeg decodes no frame to learn the pixel format and the reordering, which is most of the time.
+    programme: what another process has found in a transport stream.
     """
     if path != PIPE:
         refuse_missing(path)
-    with open_demuxer(path, {"skip_frame": "all"} if packets_only else {}) as container:
+    with open_demuxer(path, {"skip_frame": "all"} if packets_only else {}, programme) as container:
         if path == PIPE or not hides_streams(container):
             yield container
             return
-    with open_demuxer(path, FAR_AHEAD) as container:
+    with open_demuxer(path, FAR_AHEAD, programme) as container:
         yield container
 
 
@@ -77,11 +84,13 @@ def refuse_missing(path: Path) -> None:
 
 
 @contextmanager
-def open_demuxer(path: Path, options: dict[str, str]) -> Iterator[InputContainer]:
+def open_demuxer(
+    path: Path, options: dict[str, str], programme: Programme | None, window: range | None = None
+) -> Iterator[InputContainer]:
     """Open a container. A failed read raises ReadError at the end, in place of whatever else it has caused."""
     with ExitStack() as stack:
         try:
-            source = choose_input(path)
+            source = choose_input(path, programme, window)
             if isinstance(source, Feed):
                 stack.callback(source.release)
             container = av.open(
@@ -100,10 +109,40 @@ def open_demuxer(path: Path, options: dict[str, str]) -> Iterator[InputContainer
             yield container
 
 
-def choose_input(path: Path) -> Feed | Replay | str:
+def choose_input(path: Path, programme: Programme | None, window: range | None) -> Feed | Replay | str:
     if path == PIPE:
         return standard_input().rewind()
-    return Feed(path, ffmpeg_name(path)) if path.is_file() else ffmpeg_name(path)
+    if not path.is_file():
+        return ffmpeg_name(path)
+    return Feed(path, ffmpeg_name(path), programme or find_programme(path), window)
+
+
+def get_programme(container: InputContainer) -> Programme | None:
+    """Return what is known of the tables of a transport stream."""
+    return FEEDS[container].programme if container in FEEDS else None
+
+
+def find_leaders(container: InputContainer) -> dict[int, Stream]:
+    """Return the first stream of each track that changes its codec, by the index of each of its streams."""
+    programme = get_programme(container)
+    if programme is None or not programme.needs_view:
+        return {}
+    by_pid = {stream.id: stream for stream in reversed(list(container.streams))}
+    pairs = [(by_pid[pid], by_pid[first]) for pid, first in programme.leaders.items() if pid != first]
+    return {stream.index: leader for successor, leader in pairs for stream in (successor, leader)}
+
+
+def list_tracks(container: InputContainer) -> list[Stream]:
+    """Return the streams of a container, without those that only continue another."""
+    leaders = find_leaders(container)
+    return [stream for stream in container.streams if leaders.get(stream.index, stream) is stream]
+
+
+def find_start_byte(stream: Stream) -> int | None:
+    """Return where a stream of a transport stream begins; None if it is empty, or that is not known."""
+    assert isinstance(stream.container, InputContainer)
+    programme = get_programme(stream.container)
+    return programme.find_start(stream.id) if programme else None
 
 
 def check_reads(container: InputContainer) -> None:
@@ -117,8 +156,11 @@ def hides_streams(container: InputContainer) -> bool:
 
     A VOB has no list of them, and that of a transport stream does not say what a decoder has to know.
     """
-    sounds = container.streams.audio if container.format.name == "mpegts" else []
-    return container.format.name == "mpeg" or any(s.codec_context and not s.codec_context.channels for s in sounds)
+    if container.format.name != "mpegts":
+        return container.format.name == "mpeg"
+    audio = (stream for stream in list_tracks(container) if isinstance(stream, AudioStream) and stream.codec_context)
+    unknown = (stream for stream in audio if not stream.channels)
+    return any((find_start_byte(stream) or 0) < int(FAR_AHEAD["probesize"]) for stream in unknown)
 
 
 def pipe_advice(path: Path) -> str:
@@ -140,6 +182,7 @@ def video_stream(container: InputContainer, path: Path) -> VideoStream:
             # decodes many times faster than any model works
             stream.thread_type = "SLICE"
             stream.codec_context.thread_count = DECODER_THREADS
+            hide_unreadable_layers(stream)
             return stream
     kinds = ", ".join(stream.type for stream in container.streams) or "nothing"
     raise MediaError(f"{path}: holds no video stream that can be decoded (found: {kinds})")
@@ -152,8 +195,26 @@ class UnreadableError(MediaError):
 def readable_packets(container: InputContainer, streams: Sequence[Stream]) -> Iterator[Packet]:
     """Yield packets of `streams` in file order, then the flushing ones; unreadable data is skipped.
 
-    Raises UnreadableError after many failures, ReadError when the disk fails.
+    Decode them with `get_decoder`. Raises UnreadableError after many failures, ReadError when the disk fails.
     """
+    if container.format.name == "gif":
+        return with_browser_delays(demux_over_damage(container, streams))
+    view = FEEDS[container].view if container in FEEDS else None
+    if view is None:
+        return demux_over_damage(container, streams)
+
+    def read_window(pid: int, window: range) -> list[Packet]:
+        with open_demuxer(view.path, {}, view.programme, window) as part:
+            own = [stream for stream in part.streams if stream.id == pid][:1]
+            return [packet for packet in demux_over_damage(part, own) if packet.size]
+
+    leaders = {index: leader for index, leader in find_leaders(container).items() if leader in streams}
+    successors = [container.streams[index] for index in leaders if container.streams[index] not in streams]
+    packets = excuse_switches(demux_over_damage(container, [*streams, *successors]), view)
+    return join_successors(packets, leaders, view, read_window)
+
+
+def demux_over_damage(container: InputContainer, streams: Sequence[Stream]) -> Iterator[Packet]:
     packets, failures, name = container.demux(streams), 0, container.name.removeprefix(FILE)
     while True:
         try:

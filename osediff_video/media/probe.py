@@ -18,10 +18,20 @@ from image_core.errors import MediaError
 from image_core.storage.reading import suppress_damage
 from osediff_video.files.suffixes import PIPE
 from osediff_video.media.color import guess_matrix, is_rgb
-from osediff_video.media.container import open_container, pipe_advice, readable_packets, reason, ticks, video_stream
+from osediff_video.media.container import (
+    find_leaders,
+    open_container,
+    pipe_advice,
+    readable_packets,
+    reason,
+    ticks,
+    video_stream,
+)
 from osediff_video.media.demuxing.timeline import FALLBACK_RATE, frame_rate
 from osediff_video.media.demuxing.track_header import chroma_siting, cropping
 from osediff_video.media.file_end import end_of, tagged_duration
+from osediff_video.media.frame_size import RESIZABLE, find_usual_picture
+from osediff_video.media.interlace.field_pictures import find_parity
 from osediff_video.media.yuv import sampling_of
 from osediff_video.types import UPRIGHT, ColorTags, Light, Orientation, VideoInfo
 from osediff_video.types.color import BT709, RGB, UNSAID
@@ -57,8 +67,11 @@ ALPHA_DECODER = {"vp8": "libvpx", "vp9": "libvpx-vp9"}
 """FFmpeg's own decoders of these drop the alpha plane that the tag `alpha_mode` announces."""
 
 
-def probe(path: Path) -> VideoInfo:
-    """Open the video and decode its first frame. Raises MediaError."""
+def probe(path: Path, samples_size: bool = True) -> VideoInfo:
+    """Open the video and decode its first frame. Raises MediaError.
+
+    samples_size: if the size changes, describe the one that lasts longest in place of the first.
+    """
     with open_container(path) as container:
         stream = video_stream(container, path)
         context = stream.codec_context
@@ -70,10 +83,28 @@ def probe(path: Path) -> VideoInfo:
         matrix = display_matrix(frame)
         orientation = orientation_of(matrix) if matrix else UPRIGHT
         crop = cropping(stream)
-        width, height = frame.width - crop.left - crop.right, frame.height - crop.top - crop.bottom
-        ratio, view_aspect = aspect_ratios(stream, width, height)
         alpha = hidden_alpha or uses_alpha(container, stream, frame)
         rate = frame_rate(stream) if stream.average_rate or path == PIPE else counted_rate(container, stream)
+        if (
+            container.format.name == "gif"
+            and path != PIPE
+            and (shown_s := measure_gif(path)) - Fraction(duration_s or 0) > ticks(stream)
+        ):
+            duration_s = float(shown_s)
+            rate = stream.frames / shown_s or rate
+        count = stream.frames or (round(duration_s * rate) if duration_s else None)
+        usual = None
+        if samples_size and path.is_file() and context.name in RESIZABLE:
+            usual = find_usual_picture(path, frame, begins_s, duration_s)
+        frame = usual.frame if usual else frame
+        first_field = find_parity(frame, context.name)
+        fields = 2 if first_field else 1  # in a frame
+        width = frame.width - crop.left - crop.right
+        height = fields * frame.height - crop.top - crop.bottom
+        ratio, view_aspect = aspect_ratios(stream, width, height)
+        usual_aspect = Fraction(usual.aspect or 1) if usual else None
+        ratio = usual_aspect or ratio
+        rate /= fields
         color = color_tags(frame, float(rate), said)
         return VideoInfo(
             path=path,
@@ -81,7 +112,7 @@ def probe(path: Path) -> VideoInfo:
             height=width if orientation.transpose else height,
             time_base=ticks(stream),
             frame_rate=rate,
-            frame_count_estimate=stream.frames or (round(duration_s * rate) if duration_s else None),
+            frame_count_estimate=count and -(-count // fields),
             duration_s=duration_s,
             bit_depth=max(component.bits for component in frame.format.components),
             color=color,
@@ -99,11 +130,19 @@ def probe(path: Path) -> VideoInfo:
             crop=crop,
             light=light_of(frame),
             interlaced=frame.interlaced_frame,
+            usual_aspect=usual_aspect,
+            first_field=first_field,
             begins_s=begins_s,
             zero_s=Fraction(container.start_time or 0, MICROSECONDS)
             if container.format.name in STREAMED
             else Fraction(0),
         )
+
+
+def measure_gif(path: Path) -> Fraction:
+    """Return the seconds for which a browser plays a GIF, which FFmpeg's header does not say."""
+    with open_container(path, packets_only=True) as container:
+        return max(map(end_of, readable_packets(container, [video_stream(container, path)])))
 
 
 def as_coded(info: VideoInfo) -> VideoInfo:
@@ -218,6 +257,8 @@ def video_duration(
 
     begins_s: time of the first frame. If that is late, headers and tags give the length or the end, by the muxer.
     """
+    if stream.index in find_leaders(container):  # it ends where the codec changes
+        return container.duration and container.duration / MICROSECONDS
     is_late = begins_s > LATE_START_S
     is_matroska = "matroska" in container.format.name  # whose tracks get the duration of the file from FFmpeg
     is_late_asf = is_late and container.format.name == "asf"

@@ -10,14 +10,16 @@ from av.sidedata.sidedata import Type as SideData
 from av.video.frame import VideoFrame
 
 from osediff_video.media.container import UnreadableError, open_container, readable_packets, video_stream
+from osediff_video.media.demuxing.successors import decode_video
 from osediff_video.media.payload import START_CODE, split_lengths
 from osediff_video.media.probe import side_data
 
 CAPTIONS = "closed captions (CEA-608/708)"
 TIME_CODE = "a timecode in the frames (SMPTE 12M)"
 DOLBY_VISION = "Dolby Vision metadata"
-SECOND_LAYER = "a second view or layer (MV-HEVC, SHVC)"
+SECOND_LAYER = "a second view or layer (MV-HEVC, SHVC, or the transparency of Apple's HEVC)"
 STEREO = "the description of stereo 3D"
+SPHERICAL = "the description of a spherical video (360 or 180 degrees)"
 STEREO_TAG = "the stereo mode of Matroska (3D)"
 FRAME_METADATA = "the metadata of the frames"
 UNNAMED = "side data of a kind unknown here"
@@ -30,7 +32,7 @@ NAMES = {
     SideData.DYNAMIC_HDR_PLUS: "HDR10+ dynamic metadata",
     SideData.DYNAMIC_HDR_VIVID: "HDR Vivid dynamic metadata",
     SideData.STEREO3D: STEREO,
-    SideData.SPHERICAL: "the description of a spherical video (360 or 180 degrees)",
+    SideData.SPHERICAL: SPHERICAL,
     SideData.AMBIENT_VIEWING_ENVIRONMENT: "the ambient viewing environment (HDR)",
     SideData.ICC_PROFILE: "a colour profile (ICC)",
     SideData.AFD: "the active format description (AFD)",
@@ -84,7 +86,7 @@ def find_side_data(path: Path) -> tuple[tuple[str, ...], str | None]:
             for number, packet in enumerate(readable_packets(container, [stream])):
                 extras |= packet_side_data(packet, codec, stream.codec_context.extradata or b"")
                 if decoded < SAMPLE_FRAMES:
-                    for frame in stream.decode(packet):
+                    for frame in decode_video(packet):
                         extras |= frame_side_data(frame)
                         timecode = frame.metadata.get("timecode") if decoded == 0 else timecode
                         decoded += 1

@@ -14,7 +14,16 @@ from av.video.stream import VideoStream
 from image_core.errors import OutputError
 from image_core.storage.reading import open_input
 from osediff_video.images.record import CREDENTIALS, CREDENTIALS_NAME
-from osediff_video.media.container import FILE, KEEP_BYTES, open_container, video_stream
+from osediff_video.media.container import (
+    FILE,
+    KEEP_BYTES,
+    find_leaders,
+    find_start_byte,
+    get_programme,
+    list_tracks,
+    open_container,
+    video_stream,
+)
 from osediff_video.media.file_metadata import list_metadata_losses, read_file_metadata
 from osediff_video.media.file_tags import lost_tags
 from osediff_video.media.matroska import unread_features
@@ -39,6 +48,7 @@ UNUSUAL_IN_MP4 = {"opus": "Opus", "libopus": "Opus", "flac": "FLAC", "dca": "DTS
 """Audio that MP4 holds, by the name of its decoder, but that not every player of MP4 decodes."""
 
 TV_SAMPLE_RATE = 48000
+UNDECODABLE = "it cannot be decoded; is it damaged, or of a codec that FFmpeg lacks?"
 
 HEAD_BYTES = 1 << 20
 """Of a file, in which its Content Credentials begin."""
@@ -53,9 +63,11 @@ class StreamPlan:
     """Describe one stream of the source and what happens to it; index -1 is of the file itself: chapters, tags.
 
     action: "upscale", "copy", "convert" (to the codec `to`), "attach" (a cover as an attachment), "rewrite" (its
-    content is written from elsewhere), "unpack" (MP4 subtitles as plain text) or "drop".
+    content is written from elsewhere), "unpack" (MP4 subtitles as plain text), "extract" (to a file beside the
+    result) or "drop".
     reason, remedy: why not a plain copy, and what would keep it.
-    window: the crop that image subtitles are rewritten for. sample_rate: of converted audio, if not the source's.
+    window: the crop that image subtitles are rewritten for. sample_rate, layout: of converted audio, if not those
+    with which the source begins.
     """
 
     index: int
@@ -67,6 +79,7 @@ class StreamPlan:
     remedy: str = ""
     window: Window | None = None
     sample_rate: int | None = None
+    layout: str | None = None
 
     @property
     def lossy(self) -> bool:
@@ -93,6 +106,7 @@ class StreamPlan:
             "unpack": f"becomes {self.to}",
             "attach": "becomes an attachment",
             "rewrite": "is kept",
+            "extract": "is written beside the result",
         }[self.action]
         return done + f": {self.reason}" * bool(self.reason) + f"; {self.remedy}" * bool(self.remedy)
 
@@ -106,19 +120,22 @@ def plan_streams(path: Path, container_format: str, recording: Recording = NO_RE
             StreamPlan(stream.index, "video", codec_name(stream), "upscale")
             if stream is video
             else plan_stream(stream, container_format, titles)
-            for stream in container.streams
+            for stream in list_tracks(container)
         ]
 
 
 def plan_sequence_streams(path: Path, recording: Recording = NO_RECORDING) -> list[StreamPlan]:
     """Do as `plan_streams` for an image sequence, which loses what a GIF does."""
     reason = "an image sequence holds frames only"
-    return [replace(plan, reason=reason) if plan.lossy else plan for plan in plan_streams(path, "gif", recording)]
+    return [
+        plan if plan.action == "upscale" else replace(plan, reason=reason)
+        for plan in plan_streams(path, "gif", recording)
+    ]
 
 
 def plan_audio(plan: StreamPlan, audio: str, container_format: str) -> StreamPlan:
     """Return the plan of a stream under `VideoOptions.audio`. Raises OutputError."""
-    if audio == "copy" or plan.kind != "audio" or plan.action == "drop":
+    if audio == "copy" or plan.kind != "audio" or plan.action in ("drop", "extract"):
         return plan
     if plan.codec == audio and plan.action == "copy":
         return plan
@@ -164,6 +181,10 @@ def plan_file(container: InputContainer, target: str, recording: Recording) -> l
     with open_input(path) as file:
         if CREDENTIALS in file.read(HEAD_BYTES):
             lost.append(StreamPlan(-1, CREDENTIALS_NAME, "", "drop", "", "it vouches for the file as it was"))
+    if (programme := get_programme(container)) and programme.others:
+        name = f"{'programmes' if len(programme.others) > 1 else 'programme'} {', '.join(map(str, programme.others))}"
+        reason = f"the capture holds several, and programme {programme.table.number} is the first with video"
+        lost.append(StreamPlan(-1, f"content of {name}", "", "drop", "", reason))
     if container.chapters() and target in ("mpegts", "gif"):
         lost.append(StreamPlan(-1, "chapters", "", "drop", "", f"{target} holds none", "write to .mkv or .mp4"))
     lost += [StreamPlan(-1, name, "", "drop", "", why) for name, why in recording.losses]
@@ -197,6 +218,8 @@ def plan_stream(stream: Stream, target: str, has_chapters: bool) -> StreamPlan:
         return StreamPlan(stream.index, kind, codec, action, to, reason, remedy)
 
     remedy = "write to .mkv to keep it" if target != "matroska" and accepts("matroska", stream) else ""
+    if target == "gif" and kind in ("audio", "subtitle") and plan_stream(stream, "matroska", False).action != "drop":
+        return planned("extract", reason="GIF holds video only")
     if target == "gif":
         return planned("drop", reason="GIF holds video only", remedy="write to .mkv or .mp4")
     if kind == "chapter titles" and has_chapters and target != "mpegts":
@@ -209,19 +232,45 @@ def plan_stream(stream: Stream, target: str, has_chapters: bool) -> StreamPlan:
         return planned("drop", reason=f"{target} holds no cover image", remedy="write to .mkv or .mp4 to keep it")
     if kind == "attachment" and target != "matroska":  # WebM's muxer takes them and writes none
         return planned("drop", reason=f"{target} holds no attachments", remedy=remedy)
+    if kind == "audio" and (converted := plan_changing_audio(stream, target)):
+        return converted
     if accepts(target, stream):
         return planned("copy", reason="at its old size: only one video is upscaled" if kind == "video" else "")
     if kind == "subtitle" and target in TEXT_SUBTITLE and is_text(stream):
         return planned("convert", TEXT_SUBTITLE[target], f"{target} does not hold {codec}; styles may be lost", remedy)
+    if kind == "subtitle" and target != "matroska" and plan_stream(stream, "matroska", False).action != "drop":
+        return planned("extract", reason=f"{target} does not hold it")
+    if kind == "audio" and stream.codec_context is None:
+        return planned("drop", reason=UNDECODABLE)
     if kind == "audio" and not has_parameters(stream):
         return planned("drop", reason="its sample rate or channels cannot be known; is it damaged?")
     if kind == "audio" and target in AUDIO_CODECS:
         remedy = remedy and f"for an archive rather than a TV, {remedy}"
         return planned("convert", AUDIO_CODECS[target], f"{target} does not hold {codec}", remedy)
-    if stream.codec_context is None and kind in ("audio", "video", "subtitle"):
+    if stream.codec_context is None and kind in ("video", "subtitle"):
         return planned("drop", reason="FFmpeg does not know what it is")
     what = "this timed metadata, such as a camera's GPS track or sensor readings" if kind == "data" else "it"
     return planned("drop", reason=f"{target} does not hold {what}", remedy=remedy)
+
+
+def choose_audio_codec(plan: StreamPlan, container_format: str) -> str:
+    """Return the codec for audio that has to be encoded again, though the container would hold it."""
+    is_lossless = container_format == "mov" and plan.codec.startswith(("pcm_", "alac"))
+    return "pcm_s24le" if is_lossless else AUDIO_CODECS[container_format]
+
+
+def plan_changing_audio(stream: Stream, target: str) -> StreamPlan | None:
+    """Return the conversion of a track that no header of the source describes; None for other audio."""
+    assert isinstance(stream.container, InputContainer)
+    is_known = has_parameters(stream)
+    if stream.index in find_leaders(stream.container):
+        reason = "its codec changes"
+    elif not is_known and stream.codec_context and (find_start_byte(stream) or 0) > HEAD_BYTES:
+        reason = "it begins late"
+    else:
+        return None
+    plan = StreamPlan(stream.index, "audio", codec_name(stream), "convert", AUDIO_CODECS[target], reason)
+    return plan if is_known else replace(plan, sample_rate=TV_SAMPLE_RATE, layout="stereo")
 
 
 def has_parameters(stream: Stream) -> bool:

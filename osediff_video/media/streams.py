@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, suppress
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
@@ -14,6 +15,7 @@ from av.subtitles.stream import SubtitleStream
 from av.video.stream import VideoStream
 
 from osediff_video.media.audio import AudioTranscoder
+from osediff_video.media.audio_changes import Excerpt, ParameterWatch
 from osediff_video.media.chapters import carried_chapters
 from osediff_video.media.container import UnreadableError, open_container, readable_packets, video_stream
 from osediff_video.media.cut import Cut
@@ -23,12 +25,13 @@ from osediff_video.media.payload import PayloadDigest, Payloads, is_content, num
 from osediff_video.media.reading.edits import Edits
 from osediff_video.media.remux import StreamCopy, SubtitleConverter, SubtitleMerger, SubtitleMover, SubtitleUnpacker
 from osediff_video.media.slow_motion import AudioStretcher, slow_packet
-from osediff_video.media.stream_plan import StreamPlan, add_attachment, add_copy
+from osediff_video.media.stream_plan import StreamPlan, add_attachment, add_copy, choose_audio_codec
 from osediff_video.types import Jump, number_of
 
 ONE_AT_A_TIME = ("mov_text",)
 """Text formats of tracks that cannot hold lines which overlap."""
 
+NO_UTF8 = "choose its encoding in the player"
 
 Reader = Callable[[InputContainer, Sequence[Stream]], Iterator[Packet]]
 
@@ -54,6 +57,7 @@ class OtherStreams:
         self.last_dts: dict[int, int] = {}
         self.filled: set[int] = set()
         self.digests: dict[int, PayloadDigest] = {}
+        self.watches: dict[int, ParameterWatch] = {}
         self.moved = self.lost = 0
         self.waiting: Packet | None = None
         self.container = self.files.enter_context(open_container(source))
@@ -74,7 +78,9 @@ class OtherStreams:
             self.remuxers[plan.index] = StreamCopy(stream, self.output, self.cut)
             added = self.remuxers[plan.index].stream
             self.digests[added.index] = PayloadDigest(stream)
-        elif plan.window is not None:
+            if stream.type == "audio" and stream.codec_context:
+                self.watches[plan.index] = ParameterWatch(stream, keeps_headers=self.output.format.name == "mpegts")
+        elif plan.action == "rewrite" and plan.window is not None:
             self.remuxers[plan.index] = SubtitleMover(stream, self.output, self.cut, plan.window)
             added = self.remuxers[plan.index].stream
         elif plan.action == "convert":
@@ -84,7 +90,7 @@ class OtherStreams:
             else:
                 assert isinstance(stream, AudioStream)
                 transcoder = AudioStretcher if self.cut.slowdown > 1 else AudioTranscoder
-                self.remuxers[plan.index] = transcoder(stream, self.output, self.cut, plan.to, plan.sample_rate)
+                self.remuxers[plan.index] = transcoder(stream, self.output, self.cut, plan)
             added = self.remuxers[plan.index].stream
         elif plan.action == "unpack":
             assert isinstance(stream, SubtitleStream)
@@ -127,6 +133,8 @@ class OtherStreams:
                 if packet.size:  # the demuxer ends with an empty packet for each stream: a signal to decoders
                     if packet.stream.index in self.timelines:
                         self.timelines[packet.stream.index].adjust(packet)
+                    if watch := self.watches.get(packet.stream.index):
+                        watch.see(packet)
                     time_s = None if packet.dts is None else packet.dts * Fraction(packet.time_base)
                     remuxer = self.remuxers[packet.stream.index]
                     # images are predicted from others, which must stay
@@ -179,10 +187,26 @@ class OtherStreams:
         names = numbered(self.output.streams, self.filled)
         return {names[index]: digest.hexdigest() for index, digest in self.digests.items() if index in names}
 
+    def revise(self, plan: StreamPlan) -> StreamPlan:
+        """Return a stream's plan as it should have been, which is known at the end."""
+        remuxer = self.remuxers.get(plan.index)
+        if isinstance(remuxer, AudioTranscoder):
+            return remuxer.complete_plan(plan)
+        if plan.index in self.watches and self.watches[plan.index].has_changed:
+            codec = choose_audio_codec(plan, self.output.format.name)
+            return replace(plan, action="convert", to=codec, reason="its sample rate or its channels change")
+        if remuxer and not remuxer.is_utf8:
+            return replace(
+                plan, action="extract", reason=f"it is not UTF-8, so it cannot become {plan.to}", remedy=NO_UTF8
+            )
+        return plan
+
     @property
-    def not_utf8(self) -> set[int]:
-        """Return the source's indices of the subtitles that cannot be converted as text, known at the end."""
-        return {index for index, remuxer in self.remuxers.items() if not remuxer.is_utf8}
+    def excerpts(self) -> dict[int, list[Excerpt]]:
+        """Return what converted audio should decode to where it changes, by its number among the audio tracks."""
+        names = numbered(self.output.streams, self.filled)
+        converted = (one for one in self.remuxers.values() if isinstance(one, AudioTranscoder))
+        return {names[one.stream.index][1]: one.recorder.excerpts for one in converted if one.stream.index in names}
 
     @property
     def notes(self) -> list[str]:

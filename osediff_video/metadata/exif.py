@@ -8,6 +8,7 @@ import cv2
 from PIL import Image
 
 from image_core.images import to_eight_bit
+from osediff_video.metadata.pixel_size import has_imagej_scale, resize_pixels
 from osediff_video.metadata.tiff_block import EMPTY, LONG, RATIONAL, SHORT, Name, TiffBlock
 from osediff_video.types import ImageArray
 
@@ -19,6 +20,8 @@ SIZE_TAGS: dict[Name, tuple[int, int]] = {"main": (256, 257), "exif": (0xA002, 0
 THUMBNAILS = (160, 85), (160, 60), (120, 50), (60, 50)
 """The longer sides and the qualities that are tried, until one fits."""
 
+RATIO_ERROR = 1e-5
+LARGEST_TERM = 2**32 - 1
 JPEG_ROOM = 65527
 """The largest block that fits into one JPEG segment."""
 
@@ -60,7 +63,9 @@ def resize_exif(block: TiffBlock, size: tuple[int, int], factors: tuple[float, f
     """State a new width and height, and a resolution that keeps the printed size. factors: across and down."""
     for name, tags in SIZE_TAGS.items():
         set_size(block, name, tags, size)
-    if block.get_integer("main", UNIT) == NO_UNIT:
+    if factors != (1, 1):
+        resize_pixels(block, factors)
+    if block.get_integer("main", UNIT) == NO_UNIT and not has_imagej_scale(block):
         return
     for tag, factor in zip((X_RESOLUTION, Y_RESOLUTION), factors, strict=True):
         old = block.get_integers("main", tag)
@@ -75,7 +80,11 @@ def set_size(block: TiffBlock, name: Name, tags: tuple[int, int], size: tuple[in
 
 
 def to_ratio(value: float) -> tuple[int, int]:
-    return Fraction(value).limit_denominator(1000).as_integer_ratio()
+    """Return a short ratio, or a longer one where that is inexact or too large, as for maps and micrographs."""
+    ratio = Fraction(value).limit_denominator(1000)
+    if abs(ratio - value) > RATIO_ERROR * value or ratio.numerator > LARGEST_TERM:
+        ratio = Fraction(value).limit_denominator(max(1, int(LARGEST_TERM / max(1, value))))
+    return ratio.as_integer_ratio()
 
 
 def has_resolution(block: TiffBlock) -> bool:

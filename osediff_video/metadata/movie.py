@@ -35,6 +35,9 @@ LOCATION = b"\xa9xyz"
 UTF8_DATA = (1).to_bytes(4) + bytes(4)
 ENGLISH = b"\x15\xc7"
 LARGEST_BYTES = 1 << 28
+SAMPLE_PATH = b"mdia", b"minf", b"stbl", b"stsd"
+LIST_HEADER_BYTES = 8
+VISUAL_ENTRY_BYTES = 78
 
 
 @dataclass
@@ -43,6 +46,7 @@ class MovieMetadata:
 
     user_data: of moov/udta. items: of iTunes' list in moov/udta/meta. keys: the items of moov/meta, by name.
     of_track, of_movie, of_file: further children of the video track, of moov, and of the file itself.
+    of_samples: further children of the video's sample entry.
     unknown: the kinds of top-level boxes that are not copied, since they may hold offsets.
     """
 
@@ -52,6 +56,7 @@ class MovieMetadata:
     of_track: list[Box] = field(default_factory=list)
     of_movie: list[Box] = field(default_factory=list)
     of_file: list[Box] = field(default_factory=list)
+    of_samples: list[Box] = field(default_factory=list)
     xmp: bytes | None = None
     unknown: list[bytes] = field(default_factory=list)
 
@@ -73,13 +78,14 @@ class MovieMetadata:
     def count_bytes(self) -> int:
         """Return the size of all that `merge_into` and the file's own boxes add, without a few headers."""
         boxes = *self.user_data, *self.items, *self.of_track, *self.of_movie, *self.of_file, *pack_keys(self.keys)
-        return len(pack_boxes(boxes))
+        return len(pack_boxes([*boxes, *self.of_samples]))
 
     def merge_into(self, movie: list[Box]) -> list[Box]:
         """Return the children of a moov that FFmpeg wrote, with this metadata; its first track is the video."""
         result = [box for box in movie if box.kind != b"udta"]
         video = next(index for index, box in enumerate(result) if box.kind == b"trak")
-        result[video] = Box(b"trak", result[video].content + pack_boxes(self.of_track))
+        track = extend_sample_entry(result[video].content, SAMPLE_PATH, pack_boxes(self.of_samples))
+        result[video] = Box(b"trak", track + pack_boxes(self.of_track))
         written = parse_boxes(find_box(movie, b"udta"))
         replaced = {b"meta", b"loci", b"XMP_", *(box.kind for box in self.user_data)}
         user_data = [*self.user_data, *(box for box in written if box.kind not in replaced)]
@@ -133,6 +139,29 @@ def add_movie(found: MovieMetadata, movie: list[Box]) -> None:
 
 def is_video_track(track: list[Box]) -> bool:
     return find_box(parse_boxes(find_box(track, b"mdia")), b"hdlr")[8:12] == b"vide"
+
+
+def list_sample_boxes(track: list[Box]) -> list[Box]:
+    """Return the children of a video track's first sample entry."""
+    for kind in SAMPLE_PATH[:-1]:
+        track = parse_boxes(find_box(track, kind))
+    entries = parse_boxes(find_box(track, SAMPLE_PATH[-1])[LIST_HEADER_BYTES:])
+    return parse_boxes(entries[0].content[VISUAL_ENTRY_BYTES:]) if entries else []
+
+
+def extend_sample_entry(content: bytes, path: tuple[bytes, ...], added: bytes) -> bytes:
+    """Return the content of a box with more children in the sample entry at the end of a path."""
+    if not added:
+        return content
+    if not path:
+        kind, entry = parse_boxes(content[LIST_HEADER_BYTES:])[0]
+        # parsing drops the terminator that QuickTime may have there
+        extended = entry[:VISUAL_ENTRY_BYTES] + pack_boxes(parse_boxes(entry[VISUAL_ENTRY_BYTES:])) + added
+        return content[:LIST_HEADER_BYTES] + pack_boxes([Box(kind, extended)])
+    return pack_boxes(
+        Box(kind, extend_sample_entry(inner, path[1:], added) if kind == path[0] else inner)
+        for kind, inner in parse_boxes(content)
+    )
 
 
 def list_items(meta: bytes) -> list[Box]:

@@ -61,16 +61,18 @@ class Directory:
 class TiffBlock:
     """Hold a TIFF structure. BigTIFF can only be read.
 
+    main: the offset of the directory to read as the main one; 0 is the first.
     is_damaged: an offset loops or points outside; such entries and directories are not listed.
     Raises ValueError if there is no main directory.
     """
 
-    def __init__(self, data: bytearray) -> None:
+    def __init__(self, data: bytearray, main: int = 0) -> None:
         if data[:4] not in SIGNATURES:
             raise ValueError("no TIFF header")
         self.data = data
         self.order: Literal["<", ">"] = "<" if data[:2] == b"II" else ">"
         self.offset_bytes = 8 if b"+" in data[:4] else 4
+        self.main = main
         self.is_damaged = False
         self.directories: dict[Name, Directory] = {}
         self._read_directories()
@@ -78,16 +80,16 @@ class TiffBlock:
             raise ValueError("the TIFF is cut off or damaged")
 
     @classmethod
-    def view(cls, data: bytes | FileBytes) -> "TiffBlock":
+    def view(cls, data: bytes | bytearray | FileBytes, main: int = 0) -> "TiffBlock":
         """Return a block that can only be read, without copying a whole file."""
-        return cls(cast(bytearray, data))
+        return cls(cast(bytearray, data), main)
 
     def _read_integer(self, position: int, size: int) -> int:
         return int.from_bytes(self.data[position : position + size], "little" if self.order == "<" else "big")
 
     def _read_directories(self) -> None:
         self.directories = {}
-        self._read_directory("main", self._read_integer(self.offset_bytes, self.offset_bytes))
+        self._read_directory("main", self.main or self._read_integer(self.offset_bytes, self.offset_bytes))
         for name, (parent, tag) in POINTERS.items():
             if pointer := self.find(parent, tag):  # of whatever type
                 self._read_directory(name, self._read_integer(pointer.start, min(8, pointer.end - pointer.start)))
@@ -127,14 +129,14 @@ class TiffBlock:
             return None
         return Entry(tag, kind, position, start, start + size)
 
-    def count_pages(self) -> int:
-        """Return the length of the chain of directories, up to where it loops or leaves the data."""
-        seen = set()
+    def list_directories(self) -> list[int]:
+        """Return the offsets in the chain of directories, up to where it loops or leaves the data."""
+        seen: dict[int, None] = {}
         start = self.directories["main"].start
         while start >= 8 and start not in seen and (link := self._locate_entries(start).stop) <= len(self.data):
-            seen.add(start)
+            seen[start] = None
             start = self._read_integer(link, self.offset_bytes)
-        return len(seen)
+        return list(seen)
 
     def list_entries(self, name: Name) -> list[Entry]:
         return self.directories[name].entries if name in self.directories else []

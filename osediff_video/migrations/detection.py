@@ -27,7 +27,7 @@ def recover_detected(settings: Mapping[str, Any], source: Path) -> dict[str, Any
         return None
     deinterlacer = None
     if source.is_file() and not is_animation(source):
-        deinterlacer = recover_deinterlacer(settings, probe(source))
+        deinterlacer = recover_deinterlacer(settings, probe(source, samples_size=False))
     window = None
     if settings.get("crop") == AUTO_CROP:
         part = {name: settings[name] for name in ("size", "start_s", "end_s", "fps")}

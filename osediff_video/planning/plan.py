@@ -13,6 +13,7 @@ from image_core.options.upscale import list_latent_flags
 from image_core.reporting.activity import doing
 from osediff_video.files.suffixes import CONTAINERS, HOLD_ROTATION, PIPE, ending
 from osediff_video.files.target import check_target
+from osediff_video.media.demuxing.programme import find_programme
 from osediff_video.media.file_metadata import list_animation_losses
 from osediff_video.media.recording import NO_RECORDING, Recording, find_recording
 from osediff_video.media.stream_plan import (
@@ -28,7 +29,7 @@ from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions, torch_settings
 from osediff_video.planning.kept_names import resolve_frame_names
 from osediff_video.planning.order import Order, Split
-from osediff_video.planning.other_streams import plan_other_streams
+from osediff_video.planning.other_streams import plan_other_streams, with_window
 from osediff_video.planning.output_format import after_stages, get_format, get_suffix, video_size
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.background import plan_background
@@ -154,7 +155,7 @@ class VideoPlan:
 
 def get_detected(plan: VideoPlan) -> Detected:
     """Return how the source of a plan is deinterlaced and cropped."""
-    return Detected(getattr(plan.source, "deinterlace", None), plan.info.window)
+    return Detected(getattr(plan.source, "deinterlace", None), plan.info.window, samples_size=True)
 
 
 def deciding_factor(plan: VideoPlan) -> float:
@@ -165,15 +166,18 @@ def deciding_factor(plan: VideoPlan) -> float:
 
 
 @doing("analyzing the source")
-def plan_video(order: Order, *, room: bool = True, creates_folder: bool = False) -> VideoPlan:
+def plan_video(order: Order, *, room: bool = True, creates_folder: bool = False, thorough: bool = False) -> VideoPlan:
     """Probe, choose and try everything. Raises MediaError or OutputError for what would fail later.
 
     room: the whole result has to fit on the disk. creates_folder: as in `check_target`.
+    thorough: find every change of a transport stream's tables, as a job must; otherwise a large one is sampled.
     """
     order, kept = resolve_frame_names(order)
     check_target(order.source, order.target, order.overwrite, order.encoding.frames, creates_folder, kept)
     for flag in torch_settings(order.options):
         require_torch(flag, "leave it out")
+    if thorough:
+        find_programme(order.source, thorough=True)
     order, opened, notes = open_for_target(order)
     if order.options.keep_names and not kept:
         notes.append("--keep-names: without effect, it is for an image sequence that is written as one")
@@ -249,6 +253,7 @@ def plan_opened(
             notes += stream_notes
     elif is_video(source, opened):
         streams = plan_streams(source, "gif", recording) if suffix else plan_sequence_streams(source, recording)
+        streams = [with_window(stream, info) for stream in streams]
     unheld = list_animation_losses(info) if source.is_file() else []
     notes += unheld
     lost = [*(str(stream) for stream in streams if stream.lossy), *encoder.losses, *unheld]

@@ -3,10 +3,10 @@
 import hashlib
 import json
 from collections.abc import Callable
+from dataclasses import replace
 from typing import NamedTuple, cast
 
 from image_core.bundle import read_bundle
-from image_core.errors import ImageError
 from image_core.images import ImageArray
 from image_core.models.catalogue import EMBEDDED, find_model
 from image_core.models.identity import weights_digest
@@ -14,19 +14,20 @@ from image_core.options.upscale import AsPublished, UpscaleOptions
 from image_core.reporting.activity import announce, doing
 from image_core.upscalers.auto import AutoUpscaler
 from image_core.upscalers.interface import Size, Upscaler
-from osediff_video.chain import list_image_stages
 from osediff_video.files.target import check_image_target
-from osediff_video.images.image_file import ImageFile, read_image, writing_beside
-from osediff_video.images.restore import check_nothing_is_lost, check_size_fits, restore_file
+from osediff_video.images.image_file import ImageFile, read_image, read_pages
+from osediff_video.images.metadata import TIFF
+from osediff_video.images.restore import check_nothing_is_lost, check_size_fits
 from osediff_video.job.content import describe_source
-from osediff_video.job.ending import CompleteRecord, confirm_result, copy_date, is_finished, place_result
+from osediff_video.job.ending import CompleteRecord, confirm_result, is_finished
 from osediff_video.job.result_record import ResultRecord
 from osediff_video.job.result_store import find_record
 from osediff_video.migrations.weights import SHIPPED
 from osediff_video.planning.order import Order
 from osediff_video.planning.output_format import output_size
 from osediff_video.planning.presets import read_preset
-from osediff_video.sources.identity import hash_files, stamp_of
+from osediff_video.run.image_job import ImageJob
+from osediff_video.sources.identity import hash_files
 
 DEFAULTS = UpscaleOptions()
 
@@ -68,19 +69,21 @@ def run_image(
         return ImageResult(earlier.notes)
 
     announce("upscaling")
-    stages = [*list_image_stages(model), *order.stages]
-    made, made_notes = restore_file(model, file, str(source), size, as_published, order.options.record, stages)
-    result, lost = made.fitted(target.suffix)
-    announce("writing the result")
-    if stamp_of([source]) != content.stamp:
-        raise ImageError(f"{source}: changed during the work; run the same command again when it is complete")
     settings = hash_settings(order, model, as_published)
     record = ResultRecord(content, source.name, settings=settings, has_user_code=has_user_code(order, model))
-    notes = [*file.notes, *made_notes, *lost]
-    with writing_beside(target, result, order.has_private_result) as part:
-        notes += copy_date(source, part) if order.options.keep_date else []
-        notes += place_result(part, target, record, overwrite=overwrite, notes=notes, complete=complete)
-    return ImageResult(tuple(notes), file, result.image)
+    work = ImageJob(replace(order, overwrite=overwrite), model, as_published, record)
+    result = work.upscale(file)
+    pages = map(work.upscale, read_pages(source, file.pages)) if file.pages else None
+    if pages is not None and target.suffix.lower() not in TIFF:
+        work.write_pages(pages)
+        pages = None
+    if file.metadata.attached.video and not result.metadata.attached.data:
+        work.write_motion(file.metadata.attached.video)
+    if file.is_animated:
+        work.write_animation()
+    announce("writing the result")
+    work.write(target, result, overwrite, pages, complete)
+    return ImageResult(tuple(dict.fromkeys(work.notes)), file, result.image)
 
 
 def is_image_finished(earlier: ResultRecord, order: Order, model: Upscaler, as_published: AsPublished | None) -> bool:

@@ -2,12 +2,14 @@
 
 import math
 from collections.abc import Iterator
+from contextlib import suppress
 from fractions import Fraction
 from itertools import accumulate
 from pathlib import Path
 
 import numpy as np
 from PIL import Image, ImageSequence, UnidentifiedImageError
+from PIL.PngImagePlugin import PngImageFile
 
 from image_core.errors import MediaError
 from image_core.storage.reading import open_input
@@ -27,6 +29,15 @@ def is_animation(path: Path) -> bool:
         head = file.read(64)
     webp = head[:4] == b"RIFF" and head[8:12] == b"WEBP" and b"VP8X" in head and bool(head[20] & 2)
     return webp or head[4:12] == b"ftypavis"
+
+
+def is_animated_image(path: Path) -> bool:
+    """Return whether a file with an image's name is a video: as `is_animation`, or an APNG, which FFmpeg reads."""
+    if is_animation(path):
+        return True
+    with suppress(*UNREADABLE, SyntaxError), open_input(path) as file, PngImageFile(file) as image:
+        return bool(image.is_animated)
+    return False
 
 
 class AnimationSource:

@@ -10,7 +10,11 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Detected:
-    """Hold what `--deinterlace auto` and `--crop auto` chose for a source. A job keeps it, whatever is found later."""
+    """Hold what `--deinterlace auto` and `--crop auto` chose for a source. A job keeps it, whatever is found later.
+
+    samples_size: as in `probe`. Jobs up to 0.11.0 took the size of the first frame.
+    """
 
     deinterlacer: "Deinterlacer | None"
     window: "Window | None"
+    samples_size: bool = False

@@ -34,6 +34,8 @@ def choose_deinterlacer(
         fields = sampled
     else:
         fields = Fields() if info.path == PIPE else detect_fields(info, info.path.stat().st_mtime_ns, strict)
+    if info.first_field:  # woven frames have no flag to fall back on
+        fields = replace(fields, first=info.first_field)
     if option == "auto":
         return as_found(info, fields)
     if option == "film":

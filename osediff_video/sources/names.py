@@ -28,11 +28,11 @@ def output_name(
     size: as in `probe`, in place of the scale.
     crop, aspect: as in `VideoOptions`; they decide which size "auto" is.
     """
-    from osediff_video.sources.animation import is_animation
+    from osediff_video.sources.animation import is_animated_image
 
     path = Path(source)
     label = resolved_label(path, size or f"x{scale:g}", VideoOptions(crop=crop, aspect=aspect))
-    is_still = path.is_file() and (is_photo(path) or kind_of(path) == "image") and not is_animation(path)
+    is_still = path.is_file() and (is_photo(path) or kind_of(path) == "image") and not is_animated_image(path)
     return default_image_target(path, label).name if is_still else result_name(path, label)
 
 

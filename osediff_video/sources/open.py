@@ -10,6 +10,7 @@ from osediff_video.files.disc_images import part_advice, refuse_disc
 from osediff_video.files.suffixes import PIPE, is_photo
 from osediff_video.media.file_tags import find_made, timecode_at
 from osediff_video.media.probe import as_coded, probe
+from osediff_video.media.projection import read_projection
 from osediff_video.media.reading.fields import Fields
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.side_data import DOLBY_VISION, find_side_data
@@ -45,7 +46,7 @@ def open_source(
     if is_animation(path):
         animation = AnimationSource(path, options.start_s, options.end_s)
         return with_geometry(animation, [*without_effect(animation.info, options, of_images=True)], options, detected)
-    info = probe(path)
+    info = probe(path, samples_size=detected is None or detected.samples_size)
     is_still = is_photo(path) and info.container != "apng"
     if path != PIPE and (is_still or info.container.endswith("_pipe")):  # so FFmpeg calls files of one image
         raise MediaError(f"{path}: is an image, not a video; use osediff-video image")
@@ -76,6 +77,8 @@ def open_source(
         if timecode and deinterlacer:
             timecode = timecode_at(timecode, info.frame_rate / deinterlacer.rate, info.frame_rate)
         info = replace(info, extras=extras, timecode=None if options.start_s else timecode)
+    if window is None:
+        info = replace(info, projection=read_projection(path, info.container))
     start_s, end_s = (None if time_s is None else time_s + info.begins_s for time_s in (options.start_s, options.end_s))
     video = VideoSource(
         info,

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from fractions import Fraction
 from pathlib import Path
-from typing import Protocol
+from typing import Literal, Protocol
 
 import numpy as np
 
@@ -14,7 +14,7 @@ from image_core.images import ImageArray
 from image_core.reporting.remarks import Remark
 from osediff_video.types.color import ColorTags
 from osediff_video.types.frame import Frame
-from osediff_video.types.geometry import UNCROPPED, UPRIGHT, Crop, Orientation, Window
+from osediff_video.types.geometry import UNCROPPED, UPRIGHT, Crop, Orientation, Projection, Window
 from osediff_video.types.planes import LEFT, Plane, Planes
 
 __all__ = [
@@ -66,6 +66,9 @@ class VideoInfo:
     view_aspect: display aspect ratio that Matroska states for one view of stereo 3D; None for other video.
     window: the part of the picture that the user keeps, which `width` and `height` describe; None is all of it.
     has_aspect_tag: the file or the user states the aspect ratio; otherwise pixels are taken as square.
+    usual_aspect: if the first frame has another size than most, the pixel aspect in the bitstream of those.
+    first_field: "tff" or "bff" if each coded picture is one field; the other facts are of the woven frames.
+    projection: of a 360° video, unless it is cropped.
     """
 
     path: Path
@@ -101,6 +104,15 @@ class VideoInfo:
     view_aspect: Fraction | None = None
     window: Window | None = None
     has_aspect_tag: bool = False
+    usual_aspect: Fraction | None = None
+    first_field: Literal["tff", "bff"] | None = None
+    projection: Projection | None = None
+
+    @property
+    def coded_size(self) -> tuple[int, int]:
+        """Return width and height of a frame before cropping and rotation."""
+        width, height = (self.height, self.width) if self.orientation.transpose else (self.width, self.height)
+        return width + self.crop.left + self.crop.right, height + self.crop.top + self.crop.bottom
 
     @property
     def display_aspect(self) -> Fraction:
@@ -214,10 +226,14 @@ def number_of(thing: str, items: Sequence[object] | int) -> str:
 
 @dataclass(frozen=True)
 class Jump:
-    """Mark a place where times start again. at_s: on the continuous clock. by_s: added to all times from there on."""
+    """Mark a place where times start again.
+
+    at_s: on the continuous clock. by_s: added to all times from there on. position: in the file, if it is known.
+    """
 
     at_s: Fraction
     by_s: Fraction
+    position: int | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True)

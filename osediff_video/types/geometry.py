@@ -1,7 +1,7 @@
 """Crop and rotate coded frames as the container asks."""
 
 from dataclasses import dataclass
-from typing import Any, TypeVar, cast
+from typing import Any, NamedTuple, TypeVar, cast
 
 import numpy as np
 from numpy.typing import NDArray
@@ -84,3 +84,16 @@ class Window:
         return Window(
             width, height, Crop(*map(round, (edges.left * x, edges.top * y, edges.right * x, edges.bottom * y)))
         )
+
+
+class Projection(NamedTuple):
+    """Describe how the frames of a 360° video lie on the sphere.
+
+    kind: b"equi", b"cbmp" or b"mshp". details: the content of that box. pose: yaw, pitch and roll in degrees.
+    stereo: "left_right", "top_bottom", or empty for one view.
+    """
+
+    kind: bytes
+    details: bytes
+    pose: tuple[float, ...]
+    stereo: str

@@ -24,7 +24,7 @@ from cli.web_ui.serve import working
 from cli.web_ui.work import carry_out
 from osediff_video import Listener, Runner, Task, VideoOptions, find_sources, restore
 from osediff_video.options import quoting
-from osediff_video.run import image as image_job
+from osediff_video.run import image_job
 from osediff_video.sources import identity
 from osediff_video.workflow.batch.hours import Hours
 from osediff_video.workflow.batch.naming import has_namesake, separate_targets

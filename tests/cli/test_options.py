@@ -358,7 +358,7 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
         write = recorder(calls, "write", ("target", "image"))
 
         @contextmanager
-        def writing_beside(target, image):
+        def writing_beside(target, image, *_):
             write(target, image)
             yield target
 
@@ -369,8 +369,8 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
             return []
 
         written = []
-        monkeypatch.setattr("osediff_video.run.image.writing_beside", writing_beside)
-        monkeypatch.setattr("osediff_video.run.image.place_result", place_result)
+        monkeypatch.setattr("osediff_video.run.image_job.writing_beside", writing_beside)
+        monkeypatch.setattr("osediff_video.run.image_job.place_result", place_result)
         calls["said"] = invoke("image", "in.png", "--scale", "2", *words, code=0)
         for target in written:
             target.unlink()

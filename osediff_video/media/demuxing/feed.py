@@ -1,12 +1,15 @@
 """Feed FFmpeg from a file whose read errors we see. Its Matroska demuxer skips a failed read like damage, silently."""
 
 import errno
+import os
 from collections.abc import Callable, Generator
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 from image_core.storage.reading import WRONG_OFFSET, InputFile, describe_failure, retry_read
+from osediff_video.media.demuxing.programme import Programme
+from osediff_video.media.demuxing.programme_view import ProgrammeView
 
 Server = Generator[Any, Any, None]
 
@@ -18,9 +21,15 @@ class Feed:
     before its first `try`, so no callback is one: `read` and `seek` resume generators inside a `try`.
     """
 
-    def __init__(self, path: Path, name: str) -> None:
+    def __init__(self, path: Path, name: str, programme: Programme | None = None, window: range | None = None) -> None:
+        """Open a file. programme: of a transport stream. window: the bytes of it that are read; None is all."""
         self.name = name  # FFmpeg recognises some formats by their suffix
-        self.file = retry_read(path, lambda: InputFile(path))
+        self.programme = programme
+        file = retry_read(path, lambda: InputFile(path))
+        self.view = None
+        if programme and programme.needs_view:
+            self.view = ProgrammeView(file, programme, window or range(os.fstat(file.fileno()).st_size))
+        self.file = self.view or file
         self.failure: BaseException | None = None
         self.reads = self.serve(self.file.read, after_failure=b"")
         self.seeks = self.serve(lambda request: self.try_seek(*request.args), after_failure=-errno.EIO)

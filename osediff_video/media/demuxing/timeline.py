@@ -1,7 +1,7 @@
 """Read the time stamps of containers: what they mean, where clocks start again, and when each image is shown."""
 
 from bisect import insort
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from fractions import Fraction
 from typing import NamedTuple
@@ -19,6 +19,10 @@ NO_DECODING_TIMES = ("matroska,webm", "nut")
 """Formats that store only when an image is shown: the decoding times that FFmpeg guesses may fall after a still."""
 
 FALLBACK_RATE = Fraction(25)
+
+LEAST_GIF_DELAY = 2
+SHORT_GIF_DELAY = 10
+"""In hundredths of a second: browsers show a frame with a delay below the first for the second."""
 
 LONGEST_REORDERING = 16
 """So many images at most come between the decoding of one and its presentation (H.264, A.4.2)."""
@@ -47,6 +51,18 @@ def with_true_stamps(packet: Packet, container_format: str) -> Packet:
     if container_format in DECODING_TIMES_ONLY and packet.dts is not None:
         packet.pts = packet.dts
     return packet
+
+
+def with_browser_delays(packets: Iterable[Packet]) -> Iterator[Packet]:
+    """Yield the frames of a GIF at the times at which browsers show them. It is always read from its beginning."""
+    added = 0
+    for packet in packets:
+        if packet.pts is not None:
+            packet.pts = packet.dts = packet.pts + added
+            if packet.duration is not None and packet.duration < LEAST_GIF_DELAY:
+                added += SHORT_GIF_DELAY - packet.duration
+                packet.duration = SHORT_GIF_DELAY
+        yield packet
 
 
 class Shown(NamedTuple):
@@ -165,10 +181,10 @@ class Timeline:
         if is_guessed and not packet.is_keyframe:
             self.last_s = max(time_s, self.last_s or time_s)
         elif (is_guessed or packet.dts is not None) and not packet.is_discard:
-            if self.last_s is not None:
+            if not self.catch_up(packet, time_s) and self.last_s is not None:
                 step_s = time_s - self.last_s
                 if self.is_jump(self.last_s, time_s):
-                    self.jump(time_s)
+                    self.jump(time_s, packet.pos)
                 elif step_s > 0:
                     self.step_s = step_s
             self.last_s = time_s
@@ -178,6 +194,18 @@ class Timeline:
             packet.pts = None if packet.pts is None else packet.pts + by
         lasts_s = packet.duration * base if packet.duration else self.step_s  # a transport stream says no durations
         self.end_s = max(self.end_s, time_s + self.by_s + lasts_s)
+
+    def catch_up(self, packet: Packet, time_s: Fraction) -> bool:
+        """Take the video's jumps that lie before a stream's first packet, or in its pause; return whether any do."""
+        is_playing = self.last_s is not None and abs(time_s - self.last_s) <= FORWARD_S
+        if is_playing or not self.known or packet.pos is None:
+            return False
+        passed = [jump for jump in self.known if jump.position is not None and jump.position <= packet.pos]
+        if len(passed) <= len(self.jumps):
+            return False
+        self.jumps = passed
+        self.by_s = passed[-1].by_s
+        return True
 
     def hear(self, packet: Packet) -> None:
         """Note a packet of audio: where it plays on through a gap in the video, the picture only stands still."""
@@ -192,7 +220,7 @@ class Timeline:
         known_s = max(last_s, end_s) if begin_s < last_s + FORWARD_S else last_s
         return time_s < last_s - BACK_S or (self.container_format == "mpegts" and time_s > known_s + FORWARD_S)
 
-    def jump(self, time_s: Fraction) -> None:
+    def jump(self, time_s: Fraction, position: int | None) -> None:
         """Shift times so that they continue after the last packet, or as those of the video do."""
         number = len(self.jumps)
         if self.known is not None:
@@ -201,4 +229,4 @@ class Timeline:
             self.by_s = self.known[number].by_s
         else:
             self.by_s = self.end_s - time_s
-        self.jumps.append(Jump(self.end_s, self.by_s))
+        self.jumps.append(Jump(self.end_s, self.by_s, position))

@@ -1,7 +1,7 @@
 """Read the cropping and chroma siting of a stream: PyAV hides them, but FFmpeg copies them to a Matroska header."""
 
 import io
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -71,3 +71,12 @@ def elements(data: bytes) -> Iterator[Element]:
         at += length
         yield Element(kind, data[at : at + size])
         at += size
+
+
+def join_elements(items: Iterable[Element]) -> bytes:
+    """Return elements as bytes, with sizes as short as possible (RFC 8794, 4 to 6)."""
+    parts = []
+    for kind, data in items:
+        length = ((len(data) + 1).bit_length() + 6) // 7
+        parts += [kind.to_bytes((kind.bit_length() + 7) // 8), (1 << 7 * length | len(data)).to_bytes(length), data]
+    return b"".join(parts)

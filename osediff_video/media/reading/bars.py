@@ -16,8 +16,9 @@ import numpy as np
 from av.video.reformatter import VideoReformatter
 from numpy.typing import NDArray
 
-from osediff_video.media.container import UnreadableError, open_container, readable_packets, video_stream
+from osediff_video.media.container import open_container, video_stream
 from osediff_video.media.luma import read_gray
+from osediff_video.media.reading.fields import decode_frames
 from osediff_video.types import Crop, VideoInfo
 
 Luma = NDArray[np.uint8]
@@ -136,19 +137,22 @@ def sample_frames(info: VideoInfo, quick: bool) -> Iterator[Luma]:
     quick: a few.
     """
     reformatter = VideoReformatter()
-    for frame in decode_frames(info, quick):
+    for frame in choose_frames(info, quick):
         gray = read_gray(reformatter, frame, dst_color_range=2)
         yield info.orientation(info.crop(gray))
 
 
-def decode_frames(info: VideoInfo, quick: bool) -> Iterator[av.VideoFrame]:
+def has_usual_size(frame: av.VideoFrame, info: VideoInfo) -> bool:
+    return (frame.width, frame.height) == info.coded_size
+
+
+def choose_frames(info: VideoInfo, quick: bool) -> Iterator[av.VideoFrame]:
     with open_container(info.path) as container:
         stream = video_stream(container, info.path)
 
         def from_here() -> Iterator[av.VideoFrame]:
-            with suppress(av.FFmpegError, UnreadableError):  # damage is reported by the reader
-                for packet in readable_packets(container, [stream]):
-                    yield from stream.decode(packet)
+            frames = decode_frames(container, stream, info)
+            return frames if info.usual_aspect is None else (one for one in frames if has_usual_size(one, info))
 
         if info.duration_s is None or (info.duration_s < SHORT_S and not quick):
             yield from itertools.islice(from_here(), QUICK_FRAMES if quick else None)

@@ -20,8 +20,10 @@ from av.video.stream import VideoStream
 from numpy.typing import NDArray
 
 from osediff_video.media.container import UnreadableError, open_container, readable_packets, video_stream
+from osediff_video.media.demuxing.successors import decode_video
 from osediff_video.media.interlace.confirmation import StrictEvidence
 from osediff_video.media.interlace.evidence import Evidence
+from osediff_video.media.interlace.field_pictures import weave_pictures
 from osediff_video.media.interlace.measures import is_scrolled
 from osediff_video.media.interlace.slow_film import find_slow_film
 from osediff_video.media.luma import LumaReader
@@ -198,14 +200,14 @@ def stretches(info: VideoInfo) -> Iterator[list[VideoFrame]]:
         stream = video_stream(container, info.path)
         stream.thread_type = "AUTO"  # the job waits for this
         if info.duration_s is None or info.duration_s < SEEK_S:
-            frames = decode_frames(container, stream)
+            frames = decode_frames(container, stream, info)
             for _ in PLACES:
                 yield from enough(frames)
             return
         for share in PLACES:
             with suppress(av.FFmpegError):
                 container.seek(round((float(info.begins_s) + share * info.duration_s) * 1_000_000))
-                yield from enough(decode_frames(container, stream))
+                yield from enough(decode_frames(container, stream, info))
 
 
 def enough(frames: Iterator[VideoFrame]) -> Iterator[list[VideoFrame]]:
@@ -216,8 +218,9 @@ def enough(frames: Iterator[VideoFrame]) -> Iterator[list[VideoFrame]]:
         yield taken
 
 
-def decode_frames(container: InputContainer, stream: VideoStream) -> Iterator[VideoFrame]:
+def decode_frames(container: InputContainer, stream: VideoStream, info: VideoInfo) -> Iterator[VideoFrame]:
     """Yield the frames from where the container is; damage is reported by the reader."""
+    pictures = ((frame, None) for packet in readable_packets(container, [stream]) for frame in decode_video(packet))
     with suppress(av.FFmpegError, UnreadableError):
-        for packet in readable_packets(container, [stream]):
-            yield from stream.decode(packet)
+        for frame, _ in weave_pictures(pictures, info.first_field) if info.first_field else pictures:
+            yield frame

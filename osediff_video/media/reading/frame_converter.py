@@ -42,7 +42,7 @@ WORDS = {
 class FrameConverter:
     """Convert the frames of one video to one size and depth: YUV planes where they fit as decoded, else RGB.
 
-    A frame of another size keeps its aspect within the size of the first, on black. faults: filled with a sentence for
+    A frame of another size keeps its aspect within the size of `info`, on black. faults: filled with a sentence for
     the first frame at which a property changes. strict: such a change is an error. aspects: of the pixels, as far
     as the stream was decoded.
     """
@@ -116,17 +116,11 @@ class FrameConverter:
             raise MediaError(f"{self.info.path}: {sentence}; with --strict nothing may be lost")
         self.faults.changes.append(sentence)
 
-    @property
-    def coded_size(self) -> tuple[int, int]:
-        """Return width and height of the first frame, before cropping and rotation."""
-        info = self.info
-        width, height = (info.height, info.width) if info.orientation.transpose else (info.width, info.height)
-        return width + info.crop.left + info.crop.right, height + info.crop.top + info.crop.bottom
-
     def fitted_size(self, frame: VideoFrame, pts: int) -> tuple[int, int]:
         """Return width and height at which a frame fits into the first one with its own aspect ratio."""
-        width, height = self.coded_size
-        first, now = self.first.aspect if self.first else None, self.aspects.at(pts)
+        width, height = self.info.coded_size
+        first = self.info.usual_aspect or (self.first.aspect if self.first else None)
+        now = self.aspects.at(pts)
         wide = Fraction(frame.width) * (now / first if now and first else 1)  # in pixels of the first frame's aspect
         factor = min(width / wide, Fraction(height, frame.height))
         return round(wide * factor), round(frame.height * factor)
@@ -134,7 +128,7 @@ class FrameConverter:
     def to_planes(self, frame: VideoFrame, tags: ColorTags, pts: int) -> Planes | None:
         """Return the planes, cropped and upright; None for RGB and for another size or depth than the first frame's."""
         info = self.info
-        if not (frame.width, frame.height) == self.fitted_size(frame, pts) == self.coded_size:
+        if not (frame.width, frame.height) == self.fitted_size(frame, pts) == self.info.coded_size:
             return None
         color = replace(info.color, matrix=tags.matrix, full_range=tags.full_range)
         planes = self.repacker.planes(frame, color, info.siting)
@@ -146,7 +140,7 @@ class FrameConverter:
 
     def to_rgb(self, frame: VideoFrame, tags: ColorTags, pts: int) -> tuple[ImageArray, Plane | None]:
         """Return image and alpha in the coded orientation."""
-        (width, height), (inner_width, inner_height) = self.coded_size, self.fitted_size(frame, pts)
+        (width, height), (inner_width, inner_height) = self.info.coded_size, self.fitted_size(frame, pts)
         converter = self.converters.setdefault((tags.matrix, tags.full_range), ColorConverter(tags))
         image, alpha = converter.to_rgb(frame, inner_width, inner_height, self.info.bit_depth > 8, self.info.alpha)
         if (inner_width, inner_height) == (width, height):

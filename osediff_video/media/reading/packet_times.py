@@ -7,7 +7,14 @@ from fractions import Fraction
 
 from av.packet import Packet
 
-from osediff_video.media.container import UnreadableError, open_container, readable_packets, ticks, video_stream
+from osediff_video.media.container import (
+    UnreadableError,
+    list_tracks,
+    open_container,
+    readable_packets,
+    ticks,
+    video_stream,
+)
 from osediff_video.media.demuxing.timeline import BACK_S, FORWARD_S, LONGEST_REORDERING, Timeline
 from osediff_video.media.reading.hidden_frames import is_shown, is_skipped_frame
 from osediff_video.types import VideoInfo
@@ -61,7 +68,9 @@ def read_packet_times(info: VideoInfo, end_s: float = math.inf) -> PacketTimes:
         stream = video_stream(container, info.path)
         tick_s = ticks(stream)
         timeline = Timeline(info.container)
-        audio = container.streams.audio if info.container == "mpegts" else ()  # it tells a still from a jump
+        audio = (
+            [one for one in list_tracks(container) if one.type == "audio"] if info.container == "mpegts" else ()
+        )  # it tells a still from a jump
         beyond = 0
         for packet in readable_packets(container, [stream, *audio]):
             if packet.stream.type == "audio":

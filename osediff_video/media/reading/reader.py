@@ -8,15 +8,18 @@ from contextlib import suppress
 from fractions import Fraction
 
 import av
+from av.codec.context import CodecContext
 from av.container import InputContainer
 from av.packet import Packet
 from av.video.codeccontext import VideoCodecContext
+from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 
 from image_core.errors import MediaError
 from image_core.storage.reading import suppress_damage
 from osediff_video.media.container import (
     UnreadableError,
+    list_tracks,
     open_container,
     readable_packets,
     reason,
@@ -26,8 +29,11 @@ from osediff_video.media.container import (
 )
 from osediff_video.media.deinterlace import CONTEXT_FRAMES, Deinterlacer, without_combs
 from osediff_video.media.demuxing.holes import Holes
+from osediff_video.media.demuxing.programme import find_programme
+from osediff_video.media.demuxing.successors import get_decoder
 from osediff_video.media.demuxing.timeline import Presentation, Shown, Timeline
 from osediff_video.media.file_end import FileEnd, Shortfall
+from osediff_video.media.interlace.field_pictures import weave_pictures
 from osediff_video.media.interlace.refinement import Progressive
 from osediff_video.media.interlace.stretch import Timed, TimedProgressive
 from osediff_video.media.probe import ALPHA_DECODER
@@ -62,6 +68,7 @@ class VideoSource:
         self.info, self.faults = info, Faults()
         self.start_s, self.end_s, self.deinterlace, self.strict = start_s, end_s, deinterlace, strict
         self.follows_combs = follows_combs
+        self.programme = find_programme(info.path)  # for other processes, which have not read all of the file
         self.combed: tuple[int, int] | None = None
         self.jumps: list[Jump] = []
         self.aspects = Aspects()
@@ -134,7 +141,8 @@ class VideoSource:
     @property
     def frame_s(self) -> float:
         """Return the usual duration of a frame in the file, before deinterlacing."""
-        return float((self.deinterlace.rate if self.deinterlace else 1) / self.info.frame_rate)
+        frame_s = float((self.deinterlace.rate if self.deinterlace else 1) / self.info.frame_rate)
+        return frame_s / 2 if self.info.first_field else frame_s
 
     def timed_frames(self, start_s: Fraction | None) -> Iterator[TimedProgressive]:
         """Yield decoded frames from `start_s` to the selected end."""
@@ -160,7 +168,7 @@ class VideoSource:
         # what becomes of a frame depends on those before it, at any rate that fields come in
         context_s = Fraction(CONTEXT_FRAMES, 20) if self.deinterlace or self.follows_combs else 0
         jump = seek and start_s is not None and start_s > 2 * SEEK_MARGIN_S + context_s
-        with open_container(self.info.path) as container:
+        with open_container(self.info.path, programme=self.programme) as container:
             stream = video_stream(container, self.info.path)
             frames = self.decode(container, stream, start_s, sought=jump)
             if jump and start_s is not None:
@@ -182,6 +190,8 @@ class VideoSource:
             times = (*(self.combed or ()), pts or 0)
             self.combed = min(times), max(times)
 
+        if self.info.first_field:
+            frames = weave_pictures(frames, self.info.first_field)
         if self.deinterlace:
             return self.deinterlace(frames, self.info)
         return without_combs(frames, found) if self.follows_combs else ((Progressive(one), pts) for one, pts in frames)
@@ -198,16 +208,22 @@ class VideoSource:
         holes = Holes(self.info.path, stream, self.frame_s, self.note_hole)
         in_a_row = 0
         has_lost_key = False
+        in_use: CodecContext = stream.codec_context
         for packet in self.packets(container, stream, sought, holes):
+            frames = []
+            if (following := get_decoder(packet)) is not in_use:  # the codec changes
+                assert isinstance(following, VideoCodecContext)
+                frames = drain(decoder)
+                decoder = in_use = following
             if not packet.is_discard and is_shown(codec, packet):
                 order.send(packet, is_skipped_frame(codec, packet))
             if not packet.size and packet.pts is not None:
                 continue  # decoders would take it for the end
             try:
-                frames = decoder.decode(packet)
+                frames += decoder.decode(packet)
                 in_a_row = 0 if frames else in_a_row
             except DAMAGE_ERRORS:
-                in_a_row, frames = in_a_row + 1, []
+                in_a_row += 1
                 has_lost_key = has_lost_key or packet.is_keyframe
             except av.EOFError:  # flushed before: a damaged file ended more than once
                 break
@@ -269,7 +285,7 @@ class VideoSource:
         end = FileEnd(container, stream, sought)
         finer = max(1, round(ticks(stream) / self.info.time_base))
         try:
-            for packet in readable_packets(container, list(container.streams)):
+            for packet in readable_packets(container, list_tracks(container)):
                 self.last_sign = time.monotonic()
                 holes.see_packet(packet)
                 if packet.stream.index == stream.index:  # a flushing packet has no stream_index of its own
@@ -326,6 +342,15 @@ class VideoSource:
         at_s, known = float(self.info.since_start(stamp)), self.faults.corrupt_s
         if not known or at_s - known[-1] > 1:
             known.append(at_s)
+
+
+def drain(decoder: VideoCodecContext) -> list[VideoFrame]:
+    """Return the frames that a decoder still holds, and make it ready for others."""
+    frames = []
+    with suppress(av.FFmpegError):
+        frames = decoder.decode(None)
+    decoder.flush_buffers()
+    return frames
 
 
 def is_marked(frame: Frame, bookmark: Bookmark) -> bool:

@@ -4,7 +4,7 @@ import itertools
 import math
 from collections.abc import Iterator
 from contextlib import ExitStack
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from pathlib import Path
 from typing import BinaryIO
@@ -12,26 +12,29 @@ from typing import BinaryIO
 import av
 from av.container import OutputContainer
 from av.packet import Packet
+from av.stream import Disposition
 from av.video.stream import VideoStream
 
 from image_core.errors import MediaError, OutputError
 from osediff_video.files.suffixes import CONTAINERS
 from osediff_video.images.record import with_sentence
+from osediff_video.media.audio_changes import Excerpt
 from osediff_video.media.container import KEEP_BYTES, ffmpeg_name, open_container, reason
 from osediff_video.media.cut import WHOLE, Cut
 from osediff_video.media.demuxing.timeline import LONGEST_REORDERING
 from osediff_video.media.file_metadata import MOVIES, read_file_metadata
 from osediff_video.media.payload import PayloadDigest, Payloads, numbered
+from osediff_video.media.projection import pack_for_matroska, pack_for_movie, resize_projection
 from osediff_video.media.stream_plan import StreamPlan, name_for_apple
 from osediff_video.media.streams import OtherStreams
 from osediff_video.media.writing.constant_rate import state_rate
-from osediff_video.media.writing.display_size import reserve_display_size, write_display_size
-from osediff_video.media.writing.movie_boxes import reserve_boxes, write_boxes
+from osediff_video.media.writing.movie_boxes import disable_subtitles, reserve_boxes, write_boxes
 from osediff_video.media.writing.segment import Segment
-from osediff_video.media.writing.subtitle_files import SubtitleFile, extract_subtitles
+from osediff_video.media.writing.video_fields import VideoFields, reserve_fields, write_fields
 from osediff_video.metadata.movie import MovieMetadata
 from osediff_video.metadata.xmp_geometry import resize_xmp, set_orientation
 from osediff_video.types import Jump
+from osediff_video.types.geometry import Projection
 
 LARGEST_TIMESCALE = 2**31 - 1
 """In MP4, which counts durations with as many bits."""
@@ -50,6 +53,7 @@ class Assembly:
     timecode: of the first frame, where the file itself says none. made: what was done, for the comment of the file.
     sample_aspect_ratio: of the encoded frames. view_aspect: as in `VideoInfo`. is_constant: `rate` is exact.
     tags: of the file, in addition to the source's or in their place. factors: of the upscaling, across and down.
+    projection: of the source.
     """
 
     segments: list[Segment]
@@ -69,6 +73,7 @@ class Assembly:
     is_constant: bool = False
     tags: tuple[tuple[str, str], ...] = ()
     factors: tuple[float, float] = (1, 1)
+    projection: Projection | None = None
 
 
 @dataclass(frozen=True)
@@ -77,16 +82,22 @@ class Assembled:
 
     notes: what the user should know.
     payloads: digests of the encoded images and of the copied streams.
-    subtitles: those that the file cannot hold, for `write_subtitle_files`.
+    streams: what has become of those of the source, which can differ from their plans.
+    excerpts: as in `OtherStreams`.
     """
 
     notes: list[str]
     payloads: Payloads
-    subtitles: tuple[SubtitleFile, ...] = ()
+    streams: list[StreamPlan] = field(default_factory=list)
+    excerpts: dict[int, list[Excerpt]] = field(default_factory=dict)
 
 
 def assemble(assembly: Assembly, part: Path, suffix: str) -> Assembled:
-    """Write the file `part` in the format of `suffix`. Raises OutputError or MediaError; `part` is the caller's."""
+    """Write the file `part` in the format of `suffix`. Raises OutputError or MediaError; `part` is the caller's.
+
+    Any packet may show that a stream cannot be written as planned. The file is then written again, since finding out in
+    advance would cost every job a pass over its source.
+    """
     try:
         with ExitStack() as files:
             container_format = CONTAINERS[suffix.lower()]
@@ -102,9 +113,7 @@ def assemble(assembly: Assembly, part: Path, suffix: str) -> Assembled:
                 if assembly.timecode:
                     video.metadata.setdefault("timecode", assembly.timecode)
             boxes = add_file_metadata(output, video, others, assembly)
-            aspect = display_aspect(video, assembly) if container_format in ("matroska", "webm") else None
-            if aspect:
-                reserve_display_size(video)
+            fields = add_video_fields(video, assembly) if container_format in ("matroska", "webm") else None
             output.start_encoding()
             payload = PayloadDigest(first.streams.video[0])
             for packet in video_packets(assembly):
@@ -116,13 +125,19 @@ def assemble(assembly: Assembly, part: Path, suffix: str) -> Assembled:
             if others is not None:
                 others.mux_until(None)
             payloads = {numbered(output.streams, {video.index})[video.index]: payload.hexdigest()}
-            assembled = Assembled(others.notes, payloads | others.payloads) if others else Assembled([], payloads)
-        if others is not None and others.not_utf8:
-            return assemble_without_subtitles(assembly, others.not_utf8, part, suffix)
+            assembled = Assembled([], payloads)
+            if others is not None:
+                revised = list(map(others.revise, assembly.streams))
+                assembled = Assembled(others.notes, payloads | others.payloads, revised, others.excerpts)
+            subtitles = [stream.disposition & Disposition.default for stream in output.streams.subtitles]
+        if others is not None and assembled.streams != assembly.streams:
+            return assemble(replace(assembly, streams=assembled.streams), part, suffix)
         if boxes:
             write_boxes(part, boxes)
-        if aspect:
-            write_display_size(part, aspect)
+        if fields:
+            write_fields(part, fields)
+        if container_format in MOVIES and subtitles and not any(subtitles):
+            disable_subtitles(part)
         if container_format == "mpegts":
             pad_transport_stream(part)
         return assembled
@@ -133,24 +148,23 @@ def assemble(assembly: Assembly, part: Path, suffix: str) -> Assembled:
         ) from error
 
 
-def assemble_without_subtitles(assembly: Assembly, indices: set[int], part: Path, suffix: str) -> Assembled:
-    """Write `part` again without some subtitle streams, and return those as files.
-
-    Any line may be the first that is not UTF-8, so finding out in advance would cost every job a pass over its source.
-    """
-    assert assembly.source is not None
-    kept = [plan for plan in assembly.streams if plan.index not in indices]
-    left_out = [plan for plan in assembly.streams if plan.index in indices]
-    files = [extract_subtitles(assembly.source, plan, assembly.cut, assembly.jumps) for plan in left_out]
-    assembled = assemble(replace(assembly, streams=kept), part, suffix)
-    return replace(assembled, subtitles=tuple(filter(None, files)))
-
-
 def pad_transport_stream(path: Path) -> None:
     """Append null packets to a very short file. Raises OSError."""
     if (missing := LEAST_TS_PACKETS - path.stat().st_size // len(NULL_PACKET)) > 0:
         with path.open("ab") as file:
             file.write(NULL_PACKET * missing)
+
+
+def add_video_fields(video: VideoStream, assembly: Assembly) -> VideoFields | None:
+    """Reserve room for what FFmpeg cannot be told of a Matroska track, and return that, if there is any."""
+    projection = assembly.projection and resize_projection(assembly.projection, assembly.factors[0])
+    if projection and projection.stereo:
+        video.metadata.setdefault("stereo_mode", projection.stereo)
+    fields = VideoFields(display_aspect(video, assembly), projection and pack_for_matroska(projection))
+    if not any(fields):
+        return None
+    reserve_fields(video, fields)
+    return fields
 
 
 def display_aspect(video: VideoStream, assembly: Assembly) -> Fraction | None:
@@ -174,6 +188,8 @@ def add_file_metadata(
     if boxes.xmp:
         xmp = boxes.xmp if assembly.display_matrix else set_orientation(boxes.xmp, 1)
         boxes.xmp = resize_xmp(xmp, (video.width, video.height), assembly.factors)
+    if assembly.projection:
+        boxes.of_samples = pack_for_movie(resize_projection(assembly.projection, assembly.factors[0]))
     return boxes if reserve_boxes(output, boxes) else None
 
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from fractions import Fraction
+from itertools import groupby, islice
 from pathlib import Path
 from typing import cast
 
@@ -21,6 +22,7 @@ from osediff_video.media.interlace.frames import pulled
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.media.writing.frames import choose_layout, stored_frames
 from osediff_video.media.writing.reencode import PassProgress
+from osediff_video.media.writing.scene_colors import SceneColors
 from osediff_video.media.writing.segment import Segment
 from osediff_video.types import ImageArray
 
@@ -41,30 +43,33 @@ def export_gif(
     tags: GifTags,
     progress: PassProgress,
 ) -> None:
-    """Write a GIF with one palette of 256 colours for the whole video, dithered. Raises OutputError.
+    """Write a GIF with a palette of 256 colours for each scene, dithered. Raises OutputError.
 
-    progress: of two passes, of which the first finds the palette.
+    progress: of two passes, of which the first finds the palettes.
     """
     last = round(segments[-1].last_duration * plan.time_base * 100)
     options = {"loop": str(tags.loop), "final_delay": str(min(last, LONGEST_DELAY)) if last else "-1"}
     try:
-        palette = video_palette(folder, segments, plan, progress)
+        palettes = list(find_palettes(folder, segments, plan, progress))
         with av.open(ffmpeg_name(target), "w", format="gif", container_options=options) as output:
             stream = output.add_stream("gif", rate=plan.rate)
             stream.width, stream.height, stream.pix_fmt = plan.width, plan.height, "pal8"
             stream.codec_context.time_base = HUNDREDTH
-            graph, inputs = palette_graph(plan)
-            inputs[1].push(palette)
-            inputs[1].push(None)
             times = list[int]()
-            for frame, time in shown_frames(folder, segments, plan.time_base):
-                times.append(time)
-                frame.pts, frame.time_base = len(times) - 1, NUMBERED
-                inputs[0].push(in_srgb(frame, plan))
+            frames = stored_frames(folder, segments)
+            for palette, length in palettes:
+                graph, video = palette_graph(plan, palette)
+                for frame, pts in islice(frames, length):
+                    time = round(pts * plan.time_base / HUNDREDTH)
+                    if times and time - times[-1] < LEAST_DELAY:
+                        continue
+                    frame.pts, frame.time_base = len(times), NUMBERED
+                    times.append(time)
+                    video.push(in_srgb(frame, plan))
+                    mux_pulled(graph, stream, output, times)
+                    progress(2, len(times))
+                video.push(None)
                 mux_pulled(graph, stream, output, times)
-                progress(2, len(times))
-            inputs[0].push(None)
-            mux_pulled(graph, stream, output, times)
             output.mux(stream.encode(None))
         write_comment(target, tags.comment)
     except (OSError, ValueError, av.FFmpegError) as error:
@@ -81,16 +86,6 @@ def in_srgb(frame: VideoFrame, plan: EncoderPlan) -> VideoFrame:
     mapped = VideoFrame.from_ndarray(pixels, layout).reformat(format=plan.pix_fmt)
     mapped.pts, mapped.time_base = frame.pts, frame.time_base
     return mapped
-
-
-def shown_frames(folder: Path, segments: list[Segment], time_base: Fraction) -> Iterator[tuple[VideoFrame, int]]:
-    """Yield the frames that a GIF can show, each with its time in hundredths of a second."""
-    last: int | None = None
-    for frame, pts in stored_frames(folder, segments):
-        time = round(pts * time_base / HUNDREDTH)
-        if last is None or time - last >= LEAST_DELAY:
-            last = time
-            yield frame, time
 
 
 def mux_pulled(graph: Graph, stream: VideoStream, output: OutputContainer, times: list[int]) -> None:
@@ -110,19 +105,31 @@ def video_buffer(graph: Graph, plan: EncoderPlan) -> FilterContext:
     )
 
 
-def video_palette(folder: Path, segments: list[Segment], plan: EncoderPlan, progress: PassProgress) -> VideoFrame:
-    graph = Graph()
-    maker = graph.add("palettegen", f"reserve_transparent={int(plan.alpha)}")
-    graph.link_nodes(video_buffer(graph, plan), maker, graph.add("buffersink")).configure()
-    for number, (frame, _) in enumerate(stored_frames(folder, segments)):
-        frame.pts, frame.time_base = number, NUMBERED
-        graph.vpush(in_srgb(frame, plan))
-        progress(1, number + 1)
-    graph.vpush(None)
-    return graph.vpull()
+def find_palettes(
+    folder: Path, segments: list[Segment], plan: EncoderPlan, progress: PassProgress
+) -> Iterator[tuple[VideoFrame, int]]:
+    """Yield the palette of each scene, and its number of frames."""
+    scenes = SceneColors()
+    frames = (frame for frame, _ in stored_frames(folder, segments))
+    done = 0
+    for _, scene in groupby(frames, scenes.find_number):
+        graph = Graph()
+        maker = graph.add("palettegen", f"reserve_transparent={int(plan.alpha)}")
+        graph.link_nodes(video_buffer(graph, plan), maker, graph.add("buffersink")).configure()
+        first = done
+        for frame in scene:
+            frame.pts, frame.time_base = done, NUMBERED
+            graph.vpush(in_srgb(frame, plan))
+            done += 1
+            progress(1, done)
+        graph.vpush(None)
+        palette = graph.vpull()
+        palette.pts = 0
+        yield palette, done - first
 
 
-def palette_graph(plan: EncoderPlan) -> tuple[Graph, list]:
+def palette_graph(plan: EncoderPlan, palette: VideoFrame) -> tuple[Graph, FilterContext]:
+    """Return a graph that dithers frames with a palette, and its input."""
     graph = Graph()
     video = video_buffer(graph, plan)
     colors = graph.add_buffer(width=16, height=16, format=av.VideoFormat("bgra"), time_base=NUMBERED, name="colors")
@@ -131,4 +138,6 @@ def palette_graph(plan: EncoderPlan) -> tuple[Graph, list]:
     colors.link_to(use, 0, 1)
     use.link_to(sink, 0, 0)
     graph.configure()
-    return graph, [video, colors]
+    colors.push(palette)
+    colors.push(None)
+    return graph, video

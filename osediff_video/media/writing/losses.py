@@ -4,12 +4,13 @@ from pathlib import Path
 
 from image_core.errors import OutputError
 from osediff_video.files.suffixes import FRAME_SUFFIXES
-from osediff_video.media.side_data import CAPTIONS, FRAME_METADATA, STEREO, STEREO_TAG, TIME_CODE
+from osediff_video.media.side_data import CAPTIONS, FRAME_METADATA, SPHERICAL, STEREO, STEREO_TAG, TIME_CODE
 from osediff_video.media.writing.captions import caption_codec
 from osediff_video.options.encoding import Encoding
 from osediff_video.types import VideoInfo
 
 DYNAMIC = ("Dolby Vision", "HDR10+", "HDR Vivid")
+HOLD_PROJECTION = (".mp4", ".m4v", ".mov", ".mkv", ".webm")
 
 
 def unused_settings(encoding: Encoding, suffix: str, codec: str) -> list[str]:
@@ -24,17 +25,26 @@ def unused_settings(encoding: Encoding, suffix: str, codec: str) -> list[str]:
     return []
 
 
+def holds_captions(codec: str, suffix: str) -> bool:
+    return suffix not in ("", ".gif") and caption_codec(codec) is not None
+
+
 def extras_losses(info: VideoInfo, codec: str, suffix: str) -> list[str]:
     """Return a sentence for each thing that frames carry beside their images and that the result will not."""
     sentences = []
     for name in info.extras:
         if name == CAPTIONS:
-            if suffix in ("", ".gif"):
+            if not holds_captions(codec, suffix):
+                holder = codec if suffix not in ("", ".gif") else "this format"
                 sentences.append(
-                    f"{name} are left out: this format cannot hold them; write a video with x264, x265 or AV1"
+                    f"{name} are left out of the video, since {holder} holds none: a file gets CC1 and CC2 beside it; "
+                    "x264, x265 and AV1 keep all"
                 )
-            elif caption_codec(codec) is None:
-                sentences.append(f"{name} are left out: {codec} holds none; --codec x264, x265 or av1 keeps them")
+        elif info.projection and name in (SPHERICAL, STEREO, STEREO_TAG) and suffix in HOLD_PROJECTION:
+            continue
+        elif name == SPHERICAL and (info.projection or info.window):
+            remedy = "it does not fit a cropped picture" if info.window else "write to .mp4 or .mkv to keep it"
+            sentences.append(f"{name} is left out: {remedy}")
         elif name == TIME_CODE and info.timecode and suffix in (".mov", ".mp4", ".mkv"):
             continue  # the first one goes into the file as its time code
         elif name in (STEREO, STEREO_TAG) and STEREO_TAG in info.extras:

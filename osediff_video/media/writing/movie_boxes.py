@@ -10,13 +10,15 @@ from pathlib import Path
 from av.container import OutputContainer
 
 from osediff_video.media.file_tags import missing_tags
-from osediff_video.metadata.boxes import Box, locate_boxes, pack_boxes, parse_boxes
+from osediff_video.metadata.boxes import Box, find_box, locate_boxes, pack_boxes, parse_boxes
 from osediff_video.metadata.movie import XMP_UUID, MovieMetadata
 
 PLACEHOLDERS = {"mp4": "encoding_tool", "mov": "xmp"}
 """Tags of any length that FFmpeg writes into boxes which `MovieMetadata.merge_into` replaces."""
 
 HEADER_BYTES = 128
+SUBTITLE_HANDLERS = (b"sbtl", b"text", b"subp", b"subt", b"clcp")
+FLAGS_AT = 11
 APPLE_LOCATION = "com.apple.quicktime.location.ISO6709"
 ISO_6709 = re.compile(r"([-+][\d.]{1,20}[-+][\d.]{1,20})([-+][\d.]{1,20})?")
 
@@ -58,3 +60,19 @@ def write_boxes(path: Path, metadata: MovieMetadata) -> None:
             raise ValueError("FFmpeg has left no room for the metadata")
         file.seek(place.start)
         file.write(packed + pack_boxes([Box(b"free", bytes(spare))]))
+
+
+def disable_subtitles(path: Path) -> None:
+    """Turn off the subtitle tracks of a finished file: FFmpeg turns on one of each kind. Raises OSError."""
+    with path.open("r+b") as file:
+        place = next(place for place in locate_boxes(file) if place.kind == b"moov")
+        movie = parse_boxes(place.read(file).content)
+        file.seek(place.content_start)
+        file.write(pack_boxes(Box(kind, turn_off(content) if kind == b"trak" else content) for kind, content in movie))
+
+
+def turn_off(track: bytes) -> bytes:
+    """Return the content of a track, without its flag "enabled" if it holds subtitles. tkhd is its first box."""
+    if find_box(parse_boxes(find_box(parse_boxes(track), b"mdia")), b"hdlr")[8:12] not in SUBTITLE_HANDLERS:
+        return track
+    return track[:FLAGS_AT] + bytes([track[FLAGS_AT] & ~1]) + track[FLAGS_AT + 1 :]

@@ -17,7 +17,7 @@ from image_core.errors import OutputError
 from osediff_video.media.container import KEEP_BYTES, open_container, readable_packets
 from osediff_video.media.cut import Cut
 from osediff_video.media.payload import is_content, numbered
-from osediff_video.media.stream_plan import StreamPlan, accepts
+from osediff_video.media.stream_plan import UNDECODABLE, StreamPlan, accepts
 from osediff_video.media.streams import OtherStreams
 from osediff_video.media.writing.assemble import open_output
 from osediff_video.media.writing.encoder_log import words_of
@@ -101,7 +101,7 @@ def without_sound(source: Path, plan: StreamPlan, container_format: str) -> Stre
     with open_container(source) as container:
         if container_format != "matroska" and accepts("matroska", container.streams[plan.index]):
             raise OutputError(f"{source}: {plan.name} cannot be decoded here; write to .mkv, which keeps it as it is")
-    return replace(plan, action="drop", to="", reason="it cannot be decoded; is it damaged?", remedy="")
+    return replace(plan, action="drop", to="", reason=UNDECODABLE, remedy="")
 
 
 def add_stand_in(output: OutputContainer, info: VideoInfo) -> VideoStream:

@@ -8,8 +8,8 @@ import av
 
 from image_core.errors import OutputError
 from osediff_video.media.container import reason
-from osediff_video.media.writing.display_size import reserve_display_size, with_display_size
 from osediff_video.media.writing.encoder import EXTENDED, Encoder, EncoderPlan, add_video
+from osediff_video.media.writing.video_fields import VideoFields, reserve_fields, with_fields
 from osediff_video.types import Frame
 
 MUXER = {"matroska": "matroska", "nut": "nut", "y4m": "yuv4mpegpipe"}
@@ -38,7 +38,7 @@ class PipeOut:
         """Return the header with the aspect ratio, which PyAV cannot pass to these muxers."""
         ratio = self.plan.sample_aspect_ratio
         if self.pipe_format == "matroska":
-            return with_display_size(header, ratio * self.plan.width / self.plan.height)
+            return with_fields(header, VideoFields(ratio * self.plan.width / self.plan.height))
         if self.pipe_format == "y4m":
             return header.replace(b" A0:0", f" A{ratio.numerator}:{ratio.denominator}".encode(), 1)
         return header
@@ -56,7 +56,7 @@ def write_pipe(
         with av.open(pipe, "w", format=muxer, container_options=EXTENDED.get(muxer, {})) as container:
             stream = add_video(container, plan)
             if pipe_format == "matroska":
-                reserve_display_size(stream)
+                reserve_fields(stream, VideoFields())
             encoder = Encoder(stream, plan)
             for count, frame in enumerate(frames, 1):
                 before_s = pipe.waited_s

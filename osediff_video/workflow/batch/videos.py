@@ -41,7 +41,7 @@ class VideoWork:
     def plan(self, estimate: bool, opened: Opened | None) -> Outcome:
         order = self.task.order
         if opened is None:
-            plan, earlier = plan_run(order, self.task.creates_folder)
+            plan, earlier = plan_run(order, self.task.creates_folder, thorough=False)
         else:
             plan = plan_opened(opened[0], order, opened[1], trials=order.options.strict)
             plan = replace(plan, notes=(*plan.notes, *check_file_size(plan)))

@@ -44,7 +44,7 @@ def assemble_job(
     source = source or first_pass.order.source
     is_outdated = earlier is not None and earlier.compare([source], has_settings=False) == "outdated"
     order = replace(first_pass.order, source=source, overwrite=overwrite or is_outdated)
-    plan = plan_video(as_begun(order))
+    plan = plan_video(as_begun(order), thorough=True)
     with staying_awake(), Job(plan.target, plan.sources, None) as job:
         assert job.first_pass is not None
         check_all_there(job.folder, job.gaps(), job.first_pass.count)

@@ -161,7 +161,7 @@ class Worker:
         """Return the plan of a video, made once for all its segments. Raises OseDiffError."""
         order = self.order_of(video, self.scratch)
         if order not in [one for one, _ in self.plans]:
-            self.plans.append((order, plan_video(order, room=False)))
+            self.plans.append((order, plan_video(order, room=False, thorough=True)))
         return next(plan for one, plan in self.plans if one == order)
 
     def order_of(self, video: RemoteVideo, folder: Path) -> Order:

@@ -26,7 +26,7 @@ from osediff_video.planning.order import Order
 from osediff_video.planning.output_format import output_size, square_size
 from osediff_video.planning.plan import VideoPlan, deciding_factor, plan_video
 from osediff_video.planning.resolve import ResolvedJob, resolve_job
-from osediff_video.sources.animation import is_animation
+from osediff_video.sources.animation import is_animated_image
 from osediff_video.sources.kinds import kind_of
 from osediff_video.sources.names import resolved_label
 from osediff_video.sources.open import open_source
@@ -59,7 +59,7 @@ class ImagePlan:
 
 def is_single_image(source: Path) -> bool:
     """Return whether a path is one image, as the command `image` takes it, and not an animation or numbered frames."""
-    return source.is_file() and (is_photo(source) or kind_of(source) == "image") and not is_animation(source)
+    return source.is_file() and (is_photo(source) or kind_of(source) == "image") and not is_animated_image(source)
 
 
 @check_arguments

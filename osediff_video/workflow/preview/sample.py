@@ -20,6 +20,7 @@ from osediff_video.run.video import Result, require_verified, run_plan, run_vide
 from osediff_video.sources.open import open_source
 from osediff_video.types import MILLISECOND
 from osediff_video.types.progress import Progress
+from osediff_video.workflow.preview.side_job import without_side_files
 from osediff_video.workflow.preview.still import around
 
 MOST_STARTUP = 0.25
@@ -105,6 +106,7 @@ def run_sample(
     part = sample.order.options
     if sample.finished:
         return Sample(run_video(sample.order, lambda _: upscaler, progress=progress), part, frames)
+    plan = without_side_files(plan)
     model = choose_job_model(plan, upscaler)
     if not frames:
         return Sample(require_verified(run_plan(plan, model, progress, planned)), part, frames)

@@ -1,10 +1,13 @@
 """Run a job without a model as one step of other work."""
 
+from dataclasses import replace
+
 from image_core.reporting.activity import doing, get_activity, listening
 from image_core.upscalers.lanczos import Lanczos
+from osediff_video.job.begin import plan_run
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import VideoPlan
-from osediff_video.run.video import Result, require_verified, run_plan, run_video
+from osediff_video.run.video import Result, require_verified, run_plan
 from osediff_video.types.progress import Progress
 
 
@@ -21,6 +24,10 @@ def run_side_job(text: str, job: Order | VideoPlan) -> Result:
             activity.poll()
 
     with doing(text), listening(repeat):
-        if isinstance(job, Order):
-            return require_verified(run_video(job, lambda _: Lanczos(), progress=report))
-        return require_verified(run_plan(job, Lanczos(), report))
+        plan = without_side_files(plan_run(job)[0]) if isinstance(job, Order) else job
+        return require_verified(run_plan(plan, Lanczos(), report))
+
+
+def without_side_files(plan: VideoPlan) -> VideoPlan:
+    """Return the plan of a result that is only looked at, which saves a pass over the source."""
+    return replace(plan, streams=tuple(stream for stream in plan.streams if stream.action != "extract"))

@@ -15,7 +15,7 @@ from osediff_video.api.loading import as_path
 from osediff_video.files.suffixes import HEIC_IMAGES, IMAGES, WRITABLE_IMAGES
 from osediff_video.files.target import add_number
 from osediff_video.job.ending import is_made
-from osediff_video.sources.animation import is_animation
+from osediff_video.sources.animation import is_animated_image
 from osediff_video.sources.folder import natural_order
 from osediff_video.sources.frame_headers import read_header
 from osediff_video.sources.kinds import MORE_IMAGES, kind_of, list_visible, read_head, without_litter
@@ -101,7 +101,7 @@ def classify_file(path: Path, kind: str) -> Kind:
         return "other"
     with suppress(Exception):  # decoders of malformed files raise anything; planning names the file
         if kind == "image":
-            return "video" if path.suffix.lower() in (".webp", ".avif") and is_animation(path) else "photo"
+            return "video" if path.suffix.lower() in (".webp", ".avif", ".png") and is_animated_image(path) else "photo"
         if read_head(path).startswith(b"GIF8"):
             with Image.open(path) as image:
                 return "video" if getattr(image, "is_animated", False) else "photo"

@@ -44,13 +44,16 @@ def choose_for_video(source: Path, target: Path, asked: Settings, restart: bool 
 
     An unfinished job keeps its preset and repairs, which a release may choose otherwise, unless it is to restart.
     """
-    stored = AnimationSource(source).info if is_animation(source) else probe(source)
+    begun = None if restart else read_unfinished(target)
+    detected = begun.manifest.detected if begun else None
+    samples_size = detected is None or detected.samples_size
+    stored = AnimationSource(source).info if is_animation(source) else probe(source, samples_size)
     if is_large_enough(stored, asked):
         return None
     settings = asked.complete(choose_format(stored, target, asked) | {"deinterlace": "auto"})
     video = settings.video
     verdict, fields, looks = inspect_pictures(stored, stamp_of([source]))
-    opened, notes = open_source(source, video, fields)
+    opened, notes = open_source(source, video, fields, None if samples_size else detected)
     is_interlaced = getattr(opened, "deinterlace", None) is not None
     settings = choose_size(opened.info, settings)
     if video.size not in (None, settings.video.size):
@@ -59,7 +62,7 @@ def choose_for_video(source: Path, target: Path, asked: Settings, restart: bool 
 
     preset = choose_preset(opened.info, verdict, is_interlaced)
     repairs = choose_repairs(stored, verdict)
-    if not restart and (begun := read_unfinished(target)):
+    if begun:
         kept = recall_choices(begun.manifest.settings)
         if settings.complete(*kept).video != settings.complete(repairs, preset).video:
             notes.append("it goes on with the repairs that it was started with; --restart chooses them anew")
@@ -170,4 +173,5 @@ def is_hd(info: VideoInfo) -> bool:
 def list_losses(plan: VideoPlan) -> tuple[str, ...]:
     """Return the warnings of a plan, and the streams that MP4 cannot hold. The conversion of audio is routine."""
     lost = [stream for stream in plan.streams if stream.lossy and (stream.kind, stream.action) != ("audio", "convert")]
+    lost += [stream for stream in plan.streams if stream.action == "extract"]
     return *plan.warnings, *(str(stream).replace("write to .mkv", "upscale to .mkv") for stream in lost)

@@ -12,7 +12,7 @@ import pytest
 from osediff_video import read_frame, still
 from osediff_video.files.suffixes import PIPE
 from osediff_video.media.probe import probe
-from osediff_video.media.writing.display_size import reserve_display_size, write_display_size
+from osediff_video.media.writing.video_fields import VideoFields, reserve_fields, write_fields
 from osediff_video.options.encoding import Encoding
 from tests.support.chart import COLORS, GREYS, HEIGHT, WIDTH, Kind, look, write_chart
 from tests.support.media_files import copy
@@ -133,11 +133,11 @@ def test_a_title_and_the_display_size_of_stereo_3d_are_kept(tmp_path):
     with av.open(str(plain)) as source, av.open(str(tmp_path / "3d.mkv"), "w") as output:
         stream = output.add_stream_from_template(source.streams.video[0], opaque=True)
         stream.metadata.update(stereo_mode="left_right", title="Both eyes")
-        reserve_display_size(stream)
+        reserve_fields(stream, VideoFields())
         for packet in (packet for packet in source.demux() if packet.size):
             packet.stream = stream
             output.mux(packet)
-    write_display_size(tmp_path / "3d.mkv", Fraction(4, 3))  # that of the frame, as mkvmerge leaves it
+    write_fields(tmp_path / "3d.mkv", VideoFields(Fraction(4, 3)))  # that of the frame, as mkvmerge leaves it
     result = copy(tmp_path / "3d.mkv", tmp_path / "out.mkv", scale=2)
     assert probe(result.target).view_aspect == Fraction(4, 3) and look(result.target).aspect == pytest.approx(8 / 3)
     with av.open(str(result.target)) as container:

@@ -12,7 +12,7 @@ from click.testing import CliRunner
 from cli.main import cli
 from image_core.errors import OutputError
 from osediff_video.media.remux import ASS_HEADER
-from osediff_video.media.writing import subtitle_files
+from osediff_video.media.writing import side_files
 from osediff_video.options.encoding import Encoding
 from tests.support.media_files import copy, sample_image
 from tests.support.rich_video import FONT, MILLISECOND, cover
@@ -171,7 +171,7 @@ def test_a_job_that_cannot_write_the_file_resumes(tmp_path, monkeypatch):
 
     source = write_source(tmp_path / "in.mkv", [RUSSIAN])
     with monkeypatch.context() as patch, pytest.raises(OutputError, match="No space left"):
-        patch.setattr(subtitle_files, "replacing", fail)
+        patch.setattr(side_files, "replacing", fail)
         copy(source, tmp_path / "out.mp4")
     assert not (tmp_path / "out.mp4").exists()
     assert copy(source, tmp_path / "out.mp4").resumed == 50

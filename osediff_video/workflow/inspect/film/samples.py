@@ -68,14 +68,14 @@ def read_runs(info: VideoInfo) -> Iterator[list[VideoFrame]]:
     places = max(1, min(PIXEL_BUDGET // cost, MOST_PLACES))
     with open_container(info.path) as container:
         stream = video_stream(container, info.path)
-        frames = decode_frames(container, stream)
+        frames = decode_frames(container, stream, info)
         seen: set[int] = set()
         for place in range(places):
             if info.duration_s and count > 2 * places * RUN_FRAMES:
                 time_s = info.begins_s + info.duration_s * (place + 0.5) / places
                 with suppress(av.FFmpegError):  # a raw stream has no times to look for
                     container.seek(round(time_s * av.time_base))
-                    frames = decode_frames(container, stream)
+                    frames = decode_frames(container, stream, info)
             run = list(islice((frame for frame in frames if frame.pts not in seen), RUN_FRAMES))
             seen.update(frame.pts for frame in run if frame.pts is not None)
             # what follows a corrupt frame looks like flicker and dirt

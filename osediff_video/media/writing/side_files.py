@@ -1,0 +1,163 @@
+"""Write the audio and the subtitles that a result cannot hold to files beside it."""
+
+import filecmp
+import itertools
+import os
+import re
+import shutil
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from fractions import Fraction
+from pathlib import Path
+
+import av
+from av.container import OutputContainer
+from av.packet import Packet
+
+from image_core.errors import OutputError
+from image_core.storage.files import replacing
+from osediff_video.files.privacy import make_private
+from osediff_video.files.suffixes import is_media
+from osediff_video.media.container import KEEP_BYTES, ffmpeg_name, open_container, reason
+from osediff_video.media.cut import Cut
+from osediff_video.media.reading.reader import VideoSource
+from osediff_video.media.slow_motion import plan_slowed
+from osediff_video.media.stream_plan import StreamPlan, add_copy, codec_name, plan_stream
+from osediff_video.media.streams import OtherStreams
+from osediff_video.types import MILLISECOND, Jump
+
+FORMATS = {
+    "ass": ("ass", ".ass"),
+    "ssa": ("ass", ".ass"),
+    "webvtt": ("webvtt", ".vtt"),
+    "srt": ("srt", ".srt"),
+    "subrip": ("srt", ".srt"),
+    "pgssub": ("sup", ".sup"),
+}
+"""FFmpeg's muxer and the suffix for each codec that has a file type of its own. Matroska holds the others."""
+
+LANGUAGE = re.compile(r"[A-Za-z]{2,3}(-[A-Za-z0-9]{2,8})?")
+"""A language tag that is safe in a file name."""
+
+
+@dataclass(frozen=True)
+class SideFile:
+    """Hold a file that waits for its place. ending: of its name, such as ".rus.srt". content: in words."""
+
+    path: Path
+    ending: str
+    content: str
+
+
+def extract_streams(
+    source: Path, streams: Sequence[StreamPlan], cut: Cut, jumps: Sequence[Jump], folder: Path
+) -> list[SideFile]:
+    """Write each stream that is planned for it to a file in a folder, with the times of the result.
+
+    The source is read once for all. Empty streams get no file. Raises MediaError or OutputError.
+    """
+    extracted = [plan for plan in streams if plan.action == "extract"]
+    if not extracted:
+        return []
+    collected = folder / "streams.mkv"
+    try:
+        with open_container(source) as container:
+            plans = [plan_in_matroska(plan, container.streams[plan.index], cut) for plan in extracted]
+        # a line before zero would make the muxer delay all lines
+        filled = collect_streams(source, plans, replace(cut, start_s=cut.shift_s), jumps, collected)
+        return [split_off(collected, index, extracted[index].name) for index in sorted(filled)]
+    except (av.FFmpegError, ValueError, OSError) as error:
+        raise OutputError(f"{source}: {extracted[0].name} cannot be written to a file ({reason(error)})") from error
+
+
+def plan_in_matroska(plan: StreamPlan, stream: av.stream.Stream, cut: Cut) -> StreamPlan:
+    if plan.codec == "mov_text":
+        return replace(plan, action="unpack", to="srt")
+    if plan.window:
+        return replace(plan, action="rewrite")
+    return plan_slowed(plan_stream(stream, "matroska", False), "matroska", cut.slowdown)
+
+
+def collect_streams(source: Path, plans: list[StreamPlan], cut: Cut, jumps: Sequence[Jump], path: Path) -> set[int]:
+    """Write streams to one Matroska file, and return the numbers of those with content."""
+    with open_output(path, "matroska") as output, OtherStreams(source, plans, output, cut, jumps) as others:
+        others.mux_until(None)
+        revised = [others.revise(plan) if plan.kind == "audio" else plan for plan in plans]
+    return others.filled if revised == plans else collect_streams(source, revised, cut, jumps, path)
+
+
+def split_off(collected: Path, index: int, content: str) -> SideFile:
+    with av.open(ffmpeg_name(collected), metadata_errors=KEEP_BYTES) as container:
+        stream = container.streams[index]
+        muxer, suffix = FORMATS.get(codec_name(stream), ("matroska", ".mka" if stream.type == "audio" else ".mks"))
+        path = collected.with_name(f"{index}{suffix}")
+        with open_output(path, muxer) as output:
+            copy = add_copy(output, stream)
+            copy.metadata.update(stream.metadata)
+            for packet in container.demux(stream):
+                if packet.size:
+                    packet.stream = copy
+                    output.mux_one(packet)
+        language = stream.metadata.get("language", "")
+    return SideFile(path, f".{language}{suffix}" if LANGUAGE.fullmatch(language) else suffix, content)
+
+
+def extract_captions(source: VideoSource, cut: Cut, folder: Path) -> list[SideFile]:
+    """Write the closed captions of a video as Scenarist captions. Raises MediaError or OutputError."""
+    path = folder / "captions.scc"
+    try:
+        with open_output(path, "scc") as output:
+            stream = output.add_mux_stream("eia_608")
+            for frame in VideoSource(source.info, start_s=source.start_s, end_s=source.end_s).frames():
+                if frame.captions:
+                    packet = Packet(frame.captions)
+                    packet.stream = stream
+                    packet.time_base = MILLISECOND
+                    time_s = max(Fraction(0), frame.pts * source.info.time_base - cut.shift_s) * cut.slowdown
+                    packet.pts = packet.dts = round(time_s / MILLISECOND)
+                    output.mux_one(packet)
+    except (av.FFmpegError, ValueError, OSError) as error:
+        raise OutputError(f"{source.info.path}: its captions cannot be written to a file ({reason(error)})") from error
+    return [SideFile(path, ".scc", "the text of the closed captions")] if path.exists() else []
+
+
+def open_output(path: Path, muxer: str) -> OutputContainer:
+    """Open a file whose bytes follow from its content alone, so that a repeat recognises it."""
+    options = {"fflags": "+bitexact"}
+    return av.open(ffmpeg_name(path), "w", format=muxer, container_options=options, metadata_errors=KEEP_BYTES)
+
+
+def place_side_files(files: Sequence[SideFile], source: Path, target: Path, is_private: bool) -> list[str]:
+    """Copy files beside a result, and return a note on each. Raises OutputError."""
+    try:
+        return [f"{file.content} is in {place_side_file(file, source, target, is_private).name}" for file in files]
+    except OSError as error:
+        raise OutputError(
+            f"{target}: what it cannot hold cannot be written beside it either ({error.strerror}); all finished frames "
+            "are kept: make room or choose another container and run again"
+        ) from error
+
+
+def place_side_file(file: SideFile, source: Path, target: Path, is_private: bool) -> Path:
+    """Give a file the first free name, unless an earlier run has written it. Raises OSError."""
+    stem = target.stem if is_media(target) else target.name  # the name of a folder may have dots
+    for ending in number_endings(file.ending):
+        path = target.with_name(stem + ending)
+        if path.is_file() and filecmp.cmp(path, file.path, shallow=False):
+            return path
+        # subtitle files beside the source may be copied to the same name later
+        is_reserved = os.path.lexists(source.with_name(source.stem + ending))
+        if not (is_reserved or os.path.lexists(path)):
+            break
+    with replacing(path) as part:
+        if is_private:
+            make_private(part)
+        shutil.copyfile(file.path, part)
+    return path
+
+
+def number_endings(ending: str) -> Iterator[str]:
+    """Yield ".rus.srt", ".2.rus.srt" and so on. Players expect the language right before the suffix."""
+    yield ending
+    for number in itertools.count(2):
+        yield f".{number}{ending}"
