@@ -164,6 +164,16 @@ def test_every_page_is_kept_in_a_tiff_or_beside_another_format():
     assert np.array_equal(list_frames("scan_x2.page3.png")[0], expected[2])
 
 
+def test_every_image_of_a_heic_is_kept():
+    library = pytest.importorskip("pillow_heif")
+    file = library.HeifFile()
+    for number in range(2):
+        file.add_from_pillow(Image.fromarray(sample_image(number, 64, 64 + 16 * number)))
+    file.save("burst.heic", primary_index=1)
+    pages = list_frames(upscale_image("burst.heic", "out.tif", **PLAIN))
+    assert [page.shape[1] for page in pages] == [160, 128]
+
+
 def write_animation(name, durations, images=None):
     first, *others = map(Image.fromarray, images or [sample_image(number) for number in range(len(durations))])
     first.save(name, save_all=True, append_images=others, duration=durations, loop=0)

@@ -116,9 +116,11 @@ def decode_by_pillow(data: bytes) -> Decoded:
     return result
 
 
-def decode_page(start: int, data: bytes) -> Decoded:
-    """Do as `decode` for one of a TIFF's `pages`."""
-    return decode_tiff(select_page(data, start), is_first=False)
+def decode_page(page: int, data: bytes) -> Decoded:
+    """Do as `decode` for one of a file's `pages`."""
+    if is_heic(data):
+        return decode_heic(data, page)
+    return decode_tiff(select_page(data, page), is_first=False)
 
 
 def decode_tiff(data: bytes, is_first: bool = True) -> Decoded:

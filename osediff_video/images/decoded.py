@@ -18,7 +18,8 @@ class Decoded:
     """Hold a decoded image, upright.
 
     color: (H, W, 3) RGB, or (H, W) for grey. notes: sentences on what differs from the file.
-    pages: the offsets of a TIFF's further pages. is_animated: the file has further frames.
+    pages: the further ones, by offset in a TIFF and by index in a HEIC.
+    is_animated: the file has further frames.
     """
 
     color: ImageArray

@@ -27,8 +27,8 @@ BRADFORD = np.array([[0.8951, 0.2664, -0.1614], [-0.7502, 1.7135, 0.0367], [0.03
 SRGB_CURVE = (2.4, 1 / 1.055, 0.055 / 1.055, 1 / 12.92, 0.04045)
 
 
-def decode_heic(data: bytes) -> Decoded:
-    """Decode the main image of a HEIC, upright as the library gives it. Raises ValueError."""
+def decode_heic(data: bytes, page: int | None = None) -> Decoded:
+    """Decode the main image of a HEIC or one of its `pages`, upright as the library gives it. Raises ValueError."""
     try:
         import pillow_heif
     except ImportError as error:
@@ -36,7 +36,8 @@ def decode_heic(data: bytes) -> Decoded:
             f"HEIC: {import_complaint(error, 'heic')}; or convert it to PNG first, for example with "
             "`heif-convert IN.heic OUT.png`"
         ) from error
-    opened = pillow_heif.open_heif(data, convert_hdr_to_8bit=False)
+    file = pillow_heif.open_heif(data, convert_hdr_to_8bit=False)
+    opened = file[file.primary_index if page is None else page]
     check_memory(*opened.size)
     pixels, info = np.asarray(opened), opened.info
     if pixels.dtype == np.uint16:
@@ -46,8 +47,8 @@ def decode_heic(data: bytes) -> Decoded:
     result.sampling = OF_HEIC.get(info.get("chroma", 420), "4:2:0")
     if alpha is not None and opened.premultiplied_alpha:
         result.color = cast(ImageArray, unpremultiplied(result.color, alpha))
-    if len(opened) > 1:
-        result.notes.append(f"only the main image of {len(opened)} images in the file")
+    if page is None:
+        result.pages = tuple(index for index in range(len(file)) if index != file.primary_index)
     if result.color.ndim == 3 and result.color.shape[2] == 1:
         result.color = result.color[..., 0]
     xmp = info.get("xmp") or None

@@ -1,5 +1,6 @@
 """Carry over everything of a video besides its images: packets as they are, or converted where they must be."""
 
+import math
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import replace
@@ -133,9 +134,10 @@ class OtherStreams:
                 if packet.size:  # the demuxer ends with an empty packet for each stream: a signal to decoders
                     if packet.stream.index in self.timelines:
                         self.timelines[packet.stream.index].adjust(packet)
-                    if watch := self.watches.get(packet.stream.index):
-                        watch.see(packet)
                     time_s = None if packet.dts is None else packet.dts * Fraction(packet.time_base)
+                    is_after_cut = time_s is not None and time_s >= (self.cut.end_s or math.inf)
+                    if packet.stream.index in self.watches and not is_after_cut:
+                        self.watches[packet.stream.index].see(packet)
                     remuxer = self.remuxers[packet.stream.index]
                     # images are predicted from others, which must stay
                     shown = [packet] if packet.stream.type == "video" else edits[packet.stream.index].kept(packet)
