@@ -24,15 +24,17 @@ from cli.video_options import (
 )
 from image_core.device.own_process import setting_up
 from image_core.options.spec import specs_of
+from osediff_video.files.suffixes import CONTAINERS
 from osediff_video.options.video import VideoOptions
 
 EXAMPLES = {
     "Restore a folder into Family_restored": "Family",
     "See the plan and the equivalent commands": "Family -o TV --dry-run",
-    "Also correct faded colour, but keep the camera's shake": "Family --restore-color --no-stabilize",
+    "Also correct faded colour, and remove the camera's shake": "Family --restore-color --stabilize",
 }
 BRIEF_HELP = frozenset({
-    "--output", "--dry-run", "--overwrite", "--model", "--size", "--restore-color", "--faces", "--help", "--help-all",
+    "--output", "--format", "--dry-run", "--overwrite", "--model", "--size", "--restore-color", "--faces", "--help",
+    "--help-all",
 })  # fmt: skip
 OWN_OR_ABSENT = ("size", "audio", "keep_date", "fps", "shots")
 
@@ -49,6 +51,13 @@ OWN_OR_ABSENT = ("size", "audio", "keep_date", "fps", "shots")
     metavar="FOLDER",
     help="Folder of the results, or one earlier result to redo.  "
     "[default: SOURCE_restored; for files or several sources, restored]",
+)
+@option(
+    OUTPUT,
+    "--format",
+    type=click.Choice([suffix[1:] for suffix in CONTAINERS]),
+    metavar="TYPE",
+    help="File type of the videos, such as mp4, mkv or mov.  [default: mp4, unless the preset or codec needs another]",
 )
 @option(OUTPUT, "--dry-run", is_flag=True, help="Only print the plan and the equivalent commands.")
 @option(
@@ -85,7 +94,7 @@ def restore(sources: tuple[Path, ...], output: Path | None, dry_run: bool, as_js
     become MP4 files for a TV. An HTML page shows the results. After an interruption, the same command resumes.
     """
     library = pop_library(values)
-    passed_on = {name: values.pop(name) for name in ("root", "overwrite", "restart", "on_done")}
+    passed_on = {name: values.pop(name) for name in ("root", "format", "overwrite", "restart", "on_done")}
     given = collect_given(values)
     paths = [path for source in sources for path in expanded(source)]
     with setting_up():

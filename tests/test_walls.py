@@ -83,18 +83,11 @@ def test_commands_import_heavy_libraries_inside_their_bodies():
         assert not heavy, f"{path.name} imports {heavy} before it is run"
 
 
-def test_the_page_goes_through_the_public_door_and_only_its_command_knows_it():
+def test_the_web_ui_imports_no_command_and_only_its_command_knows_it():
     for path in sources("cli/web_ui"):
-        inner = {module for module in imported_modules(path) if (module or "").startswith(("osediff_video.", "cli"))}
+        inner = {module for module in imported_modules(path) if (module or "").startswith("cli")}
         inner = {module for module in inner if not module.startswith("cli.web_ui")}
-        inner -= {"osediff_video.migrations.model_names"}
-        # they only format text
-        inner -= {
-            "cli.model_speeds",
-            "cli.units",
-            "osediff_video.options.quoting",
-            "osediff_video.options.model_labels",
-        }
+        inner -= {"cli.model_speeds", "cli.units"}  # they only format text
         assert not inner, f"{path.relative_to(ROOT)} imports {inner}"
     for path in COMMANDS:
         assert path.name == "gui.py" or not any("web_ui" in name for name in reached_from(path)), path

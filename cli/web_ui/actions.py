@@ -6,26 +6,28 @@ import subprocess
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
+from cli.web_ui.controls import Controls, Resolved
 from cli.web_ui.disabled import disabled_controls, overridden
 from cli.web_ui.entries import OPEN, Entry
 from cli.web_ui.estimates import Estimates
-from cli.web_ui.facts import describe_presets, entry_facts, plan_facts
+from cli.web_ui.facts import describe_presets, entry_facts, plan_facts, shortened
 from cli.web_ui.folders import AUTOMATIC, MODEL_FILES, Folders
-from cli.web_ui.form import PREFIX, RESTORATION_CONTROLS, offered_options
+from cli.web_ui.form import control_name, offered_options
 from cli.web_ui.geometry import geometry_of
 from cli.web_ui.presets import SAVED, save_preset
 from cli.web_ui.queue import Queue
-from cli.web_ui.request import NO_PRESET, Request
+from cli.web_ui.request import Request, preset_values
 from cli.web_ui.work import build_task
 from osediff_video import (
     CheckpointError,
     ChosenModel,
     Damage,
     ImagePlan,
+    OseDiffError,
     OutputError,
     Task,
     VideoPlan,
@@ -34,6 +36,7 @@ from osediff_video import (
     output_name,
     probe,
 )
+from osediff_video.files.target import shorten_name
 from osediff_video.options.quoting import join_arguments
 
 STATIC = Path(__file__).parent / "static"
@@ -41,61 +44,8 @@ SAMPLE = STATIC / "sample.mp4"
 SUFFIXES = {".mp4", ".m4v", ".mkv", ".mov", ".webm", ".ts", ".gif", ".png", ".jpg", ".jpeg", ".webp", ".tif", ".tiff"}
 """What counts as an extension in a typed name, unlike the end of "Vol. 2"."""
 
-BOOLEANS = {"true": True, "false": False}
 AV1_SPEEDS = {"veryfast": "9", "fast": "8", "medium": "6", "slow": "4"}
 """SVT-AV1 has numbers for the encoder speeds that the list offers."""
-
-
-@dataclass(frozen=True)
-class Controls:
-    """Hold the values of the web UI's controls; an empty text is the default.
-
-    container, image_format: extension of the output, for a video and for an image.
-    start, end: the selection on the timeline, in seconds. only_stretch: upscale the selection alone.
-    options: as in `Request`. folder: of the output.
-    """
-
-    preset: str = NO_PRESET
-    model: str = "auto"
-    size: str = "auto"
-    strength: float = Request.strength
-    steadiness: float = Request.steadiness
-    deinterlace: str = Request.deinterlace
-    crf: str = ""
-    name: str = ""
-    only_stretch: bool = False
-    start: float | None = None
-    end: float | None = None
-    codec: str = ""
-    container: str = ""
-    image_format: str = ""
-    crop: str = ""
-    prefilter: str = ""
-    denoise: str = "auto"
-    deblur: str = "auto"
-    dehalo: str = "auto"
-    deblock: str = "auto"
-    options: dict[str, Any] = field(default_factory=dict)
-    folder: str = ""
-
-    @property
-    def restoration(self) -> dict[str, float]:
-        """Return the restoration controls that are set to a number. Raises ValueError."""
-        values = {name: offered_options()[name].parse(getattr(self, name)) for name in RESTORATION_CONTROLS}
-        return {name: value for name, value in values.items() if value != "auto"}
-
-
-def controls_from(values: dict[str, Any]) -> Controls:
-    """Return the controls that a browser sent; a form sends numbers as text. Raises ValueError."""
-    kinds: dict[str, Any] = {one.name: float if one.default is None else type(one.default) for one in fields(Controls)}
-    del kinds["options"]
-    own = {name: kind(values[name]) for name, kind in kinds.items() if values.get(name) is not None}
-    options = {
-        name.removeprefix(PREFIX): BOOLEANS.get(value, value.strip()) if isinstance(value, str) else value
-        for name, value in values.items()
-        if name.startswith(PREFIX)
-    }
-    return Controls(**own, options={name: value for name, value in options.items() if value not in ("", None)})
 
 
 @dataclass(frozen=True)
@@ -128,7 +78,7 @@ class Actions:
         return Request(
             source=source,
             target="",
-            preset=NO_PRESET if controls.preset.startswith(SAVED) else controls.preset,
+            preset=controls.preset,
             model=self.folders.model(controls.model),
             size=controls.size.strip(),
             strength=controls.strength,
@@ -143,6 +93,13 @@ class Actions:
             restoration=controls.restoration,
             options=options,
         )
+
+    def resolve(self, source: str, controls: Controls) -> Request:
+        """Return the request with the chosen options that its model and codec have. Raises as `request`."""
+        request = limit_strength(self.request(source, controls))
+        unused = list_unused(request)
+        request = request.without(unused)
+        return replace(request, chosen=[name for name in list_chosen(request, controls) if name not in unused])
 
     def look(self, words: str, controls: Controls) -> Looked:
         """Find a source and plan for it, without the settings that its model or codec lacks. Raises OseDiffError."""
@@ -167,24 +124,28 @@ class Actions:
             raise CheckpointError(refusal)
         return Looked(request, plan, model, disabled_controls(request, model, plan), task)
 
-    def check(self, controls: Controls) -> dict[str, Any]:
-        """Return the controls that do not apply, while no source is open. Raises OseDiffError."""
-        with arguments_checked():
-            request = self.request("", controls)
+    def check(self, sent: dict[str, Any]) -> dict[str, Any]:
+        """Return the settings without a source, and the controls that do not apply. Raises PresetError."""
+        resolved = Resolved(sent)
+        try:
+            request = self.request("", resolved.build_controls())
             model = chosen_model(None, request.image_options(), model=request.model)
-            return {"disabled": disabled_controls(request, model, None), "max_strength": model.max_strength}
+            facts = {"disabled": disabled_controls(request, model, None), "max_strength": model.max_strength}
+        except (OseDiffError, ValueError, OverflowError) as error:
+            facts = {"refused": shortened(str(error), self.folders)}
+        return resolved.describe() | facts
 
     def save_preset(self, name: str, controls: Controls, overwrite: bool = False) -> dict[str, Any]:
-        """Save the settings that apply to the model and the codec, and return the new list. Raises OseDiffError."""
+        """Save the settings of the user and of their preset, and return the new list. Raises OseDiffError."""
         with arguments_checked():
-            request = self.request("", controls)
-            path = save_preset(name.strip(), limit_strength(request).without(list_unused(request)), overwrite)
+            path = save_preset(name.strip(), self.resolve("", controls), overwrite)
         return describe_presets() | {"name": SAVED + path.stem}
 
     def remember(self, settings: dict[str, Any], output: str) -> None:
         """Keep the settings for the next start. That serves their output folder and models, if they are served now."""
-        models = [one for one in settings.values() if isinstance(one, str) and one.lower().endswith(MODEL_FILES)]
-        if isinstance(model := settings.get("model"), str) and self.folders.serves_bundle(model):
+        values = Resolved(settings).values
+        models = [one for one in values.values() if isinstance(one, str) and one.lower().endswith(MODEL_FILES)]
+        if isinstance(model := values["model"], str) and self.folders.serves_bundle(model):
             models.append(model)
         served_models = list(filter(None, map(self._resolve_served, models)))
         self.queue.memory.store_settings(settings, self._resolve_served(output) if output else "", served_models)
@@ -201,7 +162,7 @@ class Actions:
         suffix = (controls.image_format if suffix == ".png" else controls.container) or typed_suffix or suffix
         folders = self.folders.choose_output(controls.folder)
         if typed_stem:
-            return folders.writable(typed_stem + suffix)
+            return shorten_name(folders.writable(typed_stem + suffix))
         queued = (entry.request for entry in self.queue.listed() if entry.state in OPEN)
         # tape.avi and tape.mpg have the same usual name
         return folders.unused(stem, suffix, {one.target for one in queued if one.source != source})
@@ -274,6 +235,21 @@ class Actions:
             entry_facts(entry, self.folders, is_local, entry is first, self.queue.find_missing_folder(entry))
             for entry in entries
         ]
+
+
+def list_chosen(request: Request, controls: Controls) -> list[str]:
+    """Return the options that override the bundled preset and the automatic choices. Raises ValueError."""
+    chosen = {name for name in offered_options() if control_name(name) in controls.chosen}
+    chosen.discard("size" if request.scale else "scale")
+    if request.size == "auto":
+        chosen.discard("size")
+    if request.values()["temporal"] == preset_values(request.base)["temporal"]:
+        chosen.discard("temporal")
+    if not request.steadiness:
+        chosen.discard("temporal_strength")
+    if not controls.only_stretch:
+        chosen -= {"start_s", "end_s"}
+    return sorted(chosen)
 
 
 def list_unused(request: Request) -> set[str]:

@@ -7,6 +7,10 @@ from typing import Any
 from cli.web_ui.folders import Folders
 from osediff_video import MediaError, RestoreItem, find_sources, is_album, list_videos, read_frame
 
+LEAST_FRAMES = 3
+LEAST_JPEG_FRAMES = 12
+"""Fewer similar images are several shots of one subject."""
+
 
 def open_path(folders: Folders, words: str, as_photos: bool = False) -> dict[str, Any]:
     """Return a source or those below a folder as `files`; `source` and `label` repeat the first.
@@ -44,12 +48,18 @@ def list_sources(folders: Folders, top: Path, items: list[RestoreItem], as_photo
             by_folder.setdefault(item.source.parent, []).append(item)
     sources: dict[Path, str] = {}
     for folder, inner in sorted(by_folder.items()):
-        may_be_frames = not as_photos and len(inner) > 1 and all(item.kind == "photo" for item in inner)
-        if may_be_frames and not is_album(folder):
+        if not as_photos and may_be_frames(inner) and not is_album(folder):
             sources[folder] = top.name if folder == top else folder.relative_to(top).as_posix()
         else:
             sources |= {item.source.resolve(): item.name for item in inner}
     return sources
+
+
+def may_be_frames(items: list[RestoreItem]) -> bool:
+    is_jpeg = all(item.source.suffix.lower() in (".jpg", ".jpeg") for item in items)
+    return len(items) >= (LEAST_JPEG_FRAMES if is_jpeg else LEAST_FRAMES) and all(
+        item.kind == "photo" for item in items
+    )
 
 
 def list_served_videos(folders: Folders, folder: Path) -> list[Path]:

@@ -2,8 +2,8 @@
 
 from cli.web_ui.form import control_name, form, offered_options
 from cli.web_ui.request import Request
-from cli.web_ui.wording import reworded
 from osediff_video import ChosenModel, ImagePlan, VideoPlan
+from osediff_video.options.control_wording import name_controls
 from osediff_video.options.model_labels import label_model
 
 WITHOUT_RATE = ("prores", "ffv1")
@@ -28,14 +28,14 @@ def disabled_controls(request: Request, model: ChosenModel, plan: VideoPlan | Im
     """Return the reason for each control that has no effect, by its name. Raises ValueError."""
     values, specs = request.values(), offered_options()
     reasons = {
-        name: reworded(f"No effect while {specs[other].flag} is {'off' if value is None else value}.")
+        name: name_controls(f"No effect while {specs[other].flag} is {'off' if value is None else value}.")
         for name, spec in specs.items()
         for other, value in spec.ignored_if.items()
         if other in values and values[other] == value and control_name(other) != control_name(name)
     }
     for name, reason in model.reasons.items():
         labelled = cut_advice(reason).replace(model.name, label_model(model.name), 1)
-        reasons[name] = f"Not available: {reworded(labelled)}."
+        reasons[name] = f"Not available: {name_controls(labelled)}."
     reasons |= overridden(request)
     if isinstance(plan, VideoPlan):
         if plan.path.is_dir() or plan.path.suffix.lower() in ANIMATIONS:

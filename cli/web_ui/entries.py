@@ -1,6 +1,7 @@
 """Store the entries of the queue, each in a small file."""
 
 import json
+from contextlib import suppress
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Any, Literal, get_args
@@ -8,7 +9,7 @@ from typing import Any, Literal, get_args
 from cli.web_ui.json_files import write_json
 from cli.web_ui.migrations import migrate_entry
 from cli.web_ui.request import Request, from_json
-from osediff_video import MediaError, Progress, unfinished_frames
+from osediff_video import MediaError, OseDiffError, Progress, unfinished_frames
 
 State = Literal["waiting", "running", "paused", "done", "failed"]
 OPEN: tuple[State, ...] = ("waiting", "running", "paused")
@@ -30,6 +31,7 @@ class Entry:
     total: frames of the whole result, once it has run.
     origin: name of the earlier release's queue that it was taken from.
     has_other_job, has_damaged_source: as in `Outcome`.
+    paused_with: number of the running job whose pause has paused this one too.
     """
 
     number: int
@@ -48,6 +50,7 @@ class Entry:
     origin: str = ""
     has_other_job: bool = False
     has_damaged_source: bool = False
+    paused_with: int = 0
 
     @property
     def place(self) -> float:
@@ -119,6 +122,8 @@ def parse_entry(number: int, values: dict[str, Any]) -> tuple[Entry, list[str]]:
     for path in (request.source, request.target, request.restore_into):
         if not isinstance(path, str) or "\0" in path:
             raise TypeError("not a path")
+    if not request.key:  # which reads every value
+        raise ValueError("not a request")
     if values["state"] not in get_args(State):
         raise ValueError("not a state")
     size, changed_ns = values["stamp"]
@@ -139,13 +144,16 @@ def parse_entry(number: int, values: dict[str, Any]) -> tuple[Entry, list[str]]:
         origin=str(values["origin"]),
         has_other_job=bool(values["has_other_job"]),
         has_damaged_source=bool(values["has_damaged_source"]),
+        paused_with=int(values["paused_with"]),
     )
     return entry, unknown
 
 
 def frames_of(request: Request) -> int | None:
     """Return how many frames of an unfinished result are on the disk; None where there are none."""
-    return None if request.is_image else unfinished_frames(Path(request.target)) or None
+    with suppress(OseDiffError, OSError, ValueError):  # the job names the cause
+        return None if request.is_image else unfinished_frames(Path(request.target)) or None
+    return None
 
 
 def stamp_of(source: Path) -> tuple[int, int]:

@@ -10,13 +10,13 @@ from typing import Any
 from humanize import naturalsize
 
 from cli.units import clock
+from cli.web_ui.controls import Resolved
 from cli.web_ui.entries import OPEN, Entry
 from cli.web_ui.folders import Folders
-from cli.web_ui.form import OWN_CONTROLS, PREFIX, control_name, form, offered_options, unset_value
+from cli.web_ui.form import form
 from cli.web_ui.model_rows import list_choices
-from cli.web_ui.presets import SAVED, get_presets_folder, read_saved_presets
-from cli.web_ui.request import NO_PRESET, preset_values
-from cli.web_ui.wording import add_hint, reworded
+from cli.web_ui.presets import SAVED, get_presets_folder, list_set_controls, read_saved_presets
+from cli.web_ui.request import NO_PRESET
 from osediff_video import (
     ImagePlan,
     Preset,
@@ -27,9 +27,9 @@ from osediff_video import (
     read_preset,
     summarize,
 )
+from osediff_video.options.control_wording import name_controls
 from osediff_video.options.model_labels import label_model
 
-REPORT = "restore-report.html"
 BROWSER_VIDEOS = (".mp4", ".m4v", ".mov", ".mkv", ".webm")
 """Containers that a browser may play, depending on the codec."""
 
@@ -42,13 +42,14 @@ def setup_facts(folders: Folders, largest_upload: int) -> dict[str, Any]:
     limit = naturalsize(largest_upload)
     return {
         **describe_presets(),
+        "defaults": Resolved({}).values,
         "models": [*list_choices(models), *files],
         "prefilters": [
             (label_model("lite-x2"), "lite-x2"),
             *((label_model(model.name), model.name) for model in usable if model.scale == 1),
             *files,
         ],
-        "controls": [asdict(control) | {"help": reworded(control.help)} for control in form().values()],
+        "controls": [asdict(control) | {"help": name_controls(control.help)} for control in form().values()],
         "folder": str(folders.roots[0]),
         "files": folders.names(),
         "output": str(folders.output),
@@ -65,37 +66,16 @@ def describe_presets() -> dict[str, Any]:
     bundled = [Preset(NO_PRESET, "Auto"), *map(read_preset, preset_names())]
     named = [(one.name, one.summary.partition(":")[0], one) for one in bundled]
     named += [(SAVED + name, name, one) for name, one in saved.items()]
-    special = {"model": "model", "auto_size": "size"}
     presets = [
         {
             "name": name,
             "label": label,
             "saved": name.startswith(SAVED),
-            "settings": settings_of(preset),
-            "sets": [special.get(key, control_name(key)) for key in preset.given],
+            "sets": list_set_controls(preset),
         }
         for name, label, preset in named
     ]
     return {"presets": presets, "preset_errors": errors, "presets_folder": str(get_presets_folder())}
-
-
-def settings_of(preset: Preset) -> dict[str, Any]:
-    """Return the values that a preset gives the controls."""
-    video = preset.video
-    specs = offered_options()
-    values = {name: unset_value(specs[name]) if one is None else one for name, one in preset_values(preset).items()}
-    return {
-        **{name: value for name, value in values.items() if OWN_CONTROLS.get(name) == name},
-        **{PREFIX + name: json_value(value) for name, value in values.items() if name not in OWN_CONTROLS},
-        "model": preset.model,
-        "size": video.effective_size or (f"x{preset.image.scale:g}" if "scale" in preset.given else "auto"),
-        "steadiness": 0 if video.temporal == "off" else video.temporal_strength,
-        "crf": "" if preset.encoding.crf is None else f"{preset.encoding.crf:g}",
-    }
-
-
-def json_value(value: Any) -> Any:
-    return value if isinstance(value, bool | int | float) else str(value)
 
 
 def plan_facts(plan: VideoPlan | ImagePlan, preset: str, folders: Folders, notes: Sequence[str] = ()) -> dict[str, Any]:
@@ -176,7 +156,7 @@ def entry_facts(
     is_local: the browser runs on this machine. is_next: none waits before it. missing: the folder that it waits for.
     """
     target = Path(entry.request.target)
-    of_result = ["compare", "download"] * target.is_file() + ["reveal"] * is_local if entry.has_result else []
+    of_result = ["compare", "download"] * os.path.isfile(target) + ["reveal"] * is_local if entry.has_result else []  # noqa: PTH113
     of_failure = ["log"] if entry.is_damaged else ["resume", *["restart"] * entry.has_other_job, "log"]
     if entry.has_damaged_source:
         of_failure = [*of_result, "accept", *of_failure]
@@ -191,7 +171,7 @@ def entry_facts(
         "share": compute_share(entry),
         "seconds": None if missing else estimate_rest(entry),
         "key": entry.request.key if entry.state in OPEN and not missing else None,
-        "report": f"report/{entry.number}/{REPORT}" if entry.request.restore_into and entry.state == "done" else None,
+        "result_name": target.name,
         "detail": f"{missing} is missing; connect its drive" if missing else shortened(detail_of(entry), folders),
         "lines": [shortened(line, folders) for line in entry.lines],
         "actions": [*(actions or ["pause"]), "remove"] + ["next"] * (entry.state == "waiting" and not is_next),
@@ -238,8 +218,8 @@ def detail_of(entry: Entry) -> str:
 
 
 def shortened(message: str, folders: Folders) -> str:
-    """Return a message without the folder of the file that it names, and with a hint at the controls it names."""
+    """Return a message without the folder of the file that it names, and with controls in place of options."""
     message = re.sub(re.escape(f"{folders.uploads}{os.sep}") + r"\w+[/\\]", "", message)
     for folder in (folders.output, *folders.roots):
         message = message.removeprefix(f"{folder}{os.sep}")
-    return add_hint(message)
+    return name_controls(message)

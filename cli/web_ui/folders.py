@@ -11,6 +11,7 @@ from pathlib import Path
 import platformdirs
 
 from osediff_video import MediaError, OseDiffError, OutputError, chosen_model, model_names
+from osediff_video.files.target import shorten_name
 
 MODEL_FILES = (".safetensors", ".pth", ".onnx")
 """Endings of models that others trained."""
@@ -171,7 +172,8 @@ class Folders:
 
     def unused(self, stem: str, suffix: str, reserved: Collection[str] = ()) -> Path:
         """Return a path in the output folder with this name, numbered from 2 if it exists or is reserved."""
-        places = (self.writable(f"{stem}{f'_{number}' * (number > 1)}{suffix}") for number in count(1))
+        usual = self.writable(stem + suffix)
+        places = (shorten_name(usual, f"_{number}" * (number > 1)) for number in count(1))
         return next(place for place in places if not place.exists() and str(place) not in reserved)
 
 

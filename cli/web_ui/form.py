@@ -5,8 +5,9 @@ from dataclasses import dataclass, replace
 from functools import cache
 from typing import Literal
 
-from cli.web_ui.labels import CHOICES, CONTAINERS, EXAMPLES, HELP, IMAGE_FORMATS, LABELS
 from osediff_video import OptionSpec, option_specs
+from osediff_video.options.control_labels import CHOICES, CONTAINERS, EXAMPLES, HELP, IMAGE_FORMATS
+from osediff_video.options.control_wording import label_option
 
 PREFIX = "options."
 """Begins the name of a control whose value goes into `Request.options`."""
@@ -69,15 +70,15 @@ def form() -> dict[str, Control]:
     flicker_help = "Blends each frame with the previous one. Lower it if you see ghosting."
     first = [
         Control("preset", "Preset", "", help="Settings for one kind of source. Auto chooses for each file."),
-        replace(made["size"], label="Resolution", choices=tuple(CHOICES["size"].items()), media=None,
+        replace(made["size"], choices=tuple(CHOICES["size"].items()), media=None,
                 help="Auto makes 1080p of smaller videos, and up to 4K of photographs."),
         Control("model", "Model", UPSCALING),
         replace(made["interpolate"], rare=False),
         replace(made["prefilter"], rare=True),
         *(made[name] for name in RESTORATION_CONTROLS),
         replace(made["strength"], range=(0, 1, 0.05), rare=True),  # the web UI extends it for a model that takes more
-        Control("steadiness", "Flicker reduction", RESTORATION, "slider", flicker_help, range=(0, 0.95, 0.05),
-                rare=True, media="video"),
+        Control("steadiness", label_option("temporal"), RESTORATION, "slider", flicker_help,
+                range=(0, 0.95, 0.05), rare=True, media="video"),
         replace(made["guard"], rare=True),
         replace(made["crop"], choices=tuple(CHOICES["crop"].items())),
         *(made[name] for name in ("aspect", "deinterlace", "codec")),
@@ -99,7 +100,8 @@ def control_of(spec: OptionSpec) -> Control:
     """Return the control that suits the type of an option."""
     group = GROUPS.get(spec.group, spec.group)
     media: Literal["video"] | None = None if spec.images else "video"
-    label, explanation = LABELS.get(spec.name, spec.label), HELP.get(spec.name, spec.help)
+    label = label_option(spec.name)
+    explanation = HELP.get(spec.name, spec.help)
     plain = Control(control_name(spec.name), label, group, help=explanation, rare=spec.rare, media=media)
     if spec.kind == "bool" and spec.optional:
         return replace(plain, choices=(("", "Auto"), ("true", "On"), ("false", "Off")))

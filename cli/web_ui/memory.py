@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from cli.web_ui.json_files import read_json, write_json
-from cli.web_ui.migrations import migrate_settings
+from cli.web_ui.migrations import migrate_controls
 
 
 class Memory:
@@ -23,7 +23,7 @@ class Memory:
         settings = stored.get("settings")
         output = stored.get("output")
         return {
-            "settings": migrate_settings(settings) if isinstance(settings, dict) else {},
+            "settings": migrate_controls(settings) if isinstance(settings, dict) else {},
             "output": output if isinstance(output, str) else "",
         }
 
@@ -41,9 +41,17 @@ class Memory:
     def store_outputs(self, folders: Iterable[str]) -> None:
         """Add folders of results, so that these still count when their jobs are cleared from the queue."""
         known = self.recall_outputs()
-        new = [folder for folder in dict.fromkeys(folders) if folder and folder not in known]
-        if new:
-            self._store({"outputs": [*new, *known]})
+        outputs = list(dict.fromkeys(filter(None, (*folders, *known))))
+        if outputs != known:
+            self._store({"outputs": outputs})
+
+    def recall_roots(self) -> dict[str, str]:
+        """Return the folder of sources that each subfolder of the results lies in."""
+        stored = read_json(self.file).get("roots")
+        return stored if isinstance(stored, dict) else {}
+
+    def store_roots(self, roots: dict[str, str]) -> None:
+        self._store({"roots": self.recall_roots() | roots})
 
     def _recall_paths(self, name: str) -> list[str]:
         stored = read_json(self.file).get(name)

@@ -1,7 +1,11 @@
 """Bring the stored queue entries and settings of the web UI into their current form."""
 
+from contextlib import suppress
 from typing import Any
 
+from cli.web_ui.controls import Resolved
+from cli.web_ui.request import NO_PRESET
+from osediff_video import PresetError
 from osediff_video.migrations.model_names import migrate_model_name
 
 ADDED_TO_ENTRIES = {
@@ -12,12 +16,31 @@ ADDED_TO_ENTRIES = {
     "origin": "",
     "has_other_job": False,
     "has_damaged_source": False,
+    "paused_with": 0,
 }
 
 
 def migrate_entry(values: dict[str, Any]) -> dict[str, Any]:
     """Return the current form of a queue entry. A field that its request lacks gets the default of `Request`."""
     return ADDED_TO_ENTRIES | values | {"request": migrate_settings(values["request"])}
+
+
+def migrate_controls(stored: dict[str, Any]) -> dict[str, Any]:
+    """Return the user's own values. Up to 0.11.0, a preset's were stored among them, and defaults were left out."""
+    settings = migrate_settings(stored)
+    if "fixed" not in settings:
+        return settings
+    defaults = Resolved({}).values
+    shown = defaults | {name: value for name, value in settings.items() if name in defaults}
+    of_preset = defaults
+    with suppress(PresetError, TypeError, AttributeError):
+        of_preset = Resolved({"preset": shown["preset"]}).values | {"preset": NO_PRESET}
+    return {name: value for name, value in shown.items() if to_text(value) != to_text(of_preset[name])}
+
+
+def to_text(value: object) -> str:
+    """Return a value as a form holds it."""
+    return str(value).lower().removesuffix(".0")
 
 
 def migrate_settings(settings: dict[str, Any]) -> dict[str, Any]:

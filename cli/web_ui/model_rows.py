@@ -7,8 +7,8 @@ from humanize import naturalsize
 
 from cli.model_speeds import describe_speed
 from cli.web_ui.folders import AUTOMATIC
-from cli.web_ui.wording import reworded
 from osediff_video import ModelInfo, ModelVerdict, Requirement
+from osediff_video.options.control_wording import name_controls
 from osediff_video.options.model_labels import label_model
 
 FACES = "faces"
@@ -57,7 +57,7 @@ def model_facts(model: ModelInfo) -> dict[str, Any]:
     if model.damage:
         return names | {"variant": "", "description": f"Damaged: {model.damage}", "state": "damaged"}
     return names | {
-        "description": relabel(reworded(model.description)),
+        "description": relabel(name_controls(model.description)),
         "scale": f"{model.scale:g}x" if model.scale else "",
         "size": naturalsize(model.bytes) if model.bytes else "",
         "licence": model.licence,

@@ -9,18 +9,18 @@ from cli.web_ui.actions import (
     Actions,
     Looked,
     arguments_checked,
-    controls_from,
-    limit_strength,
-    list_unused,
     split_name,
 )
+from cli.web_ui.controls import Resolved, controls_from
 from cli.web_ui.disabled import disabled_controls
 from cli.web_ui.earlier import FOLDER, EarlierResults
 from cli.web_ui.estimates import Cost, Estimates
-from cli.web_ui.facts import settings_of, shortened
+from cli.web_ui.facts import shortened
 from cli.web_ui.folders import Folders
 from cli.web_ui.form import control_name, form, offered_options
-from cli.web_ui.request import NO_PRESET, Request, preset_values
+from cli.web_ui.naming import Names
+from cli.web_ui.presets import settings_of
+from cli.web_ui.request import NO_PRESET, Request
 from cli.web_ui.work import build_item, create_restorer
 from osediff_video import (
     MADE_EARLIER,
@@ -35,13 +35,13 @@ from osediff_video import (
     probe,
     read_preset,
 )
+from osediff_video.files.target import shorten_name
 
 SHOWN_OTHERWISE = ("model", "size", "crf", "preset", "container")
 """Controls that keep the user's Auto, and show beside it what that stands for."""
 
 OpenFile = dict[str, Any]
-"""As the browser sends it: `source`, `controls`, and `fixed`, the controls that count even at their default.
-`failed` says that its findings have failed."""
+"""As the browser sends it: `source`, and the user's values as `controls`. `failed` says that its findings have."""
 
 
 class Planner:
@@ -49,6 +49,7 @@ class Planner:
 
     def __init__(self, actions: Actions) -> None:
         self.actions = actions
+        self.names = Names(actions.folders, actions.queue)
 
     @property
     def estimates(self) -> Estimates:
@@ -70,20 +71,23 @@ class Planner:
 
     def inspect(self, file: OpenFile) -> dict[str, Any]:
         """Return all that the web UI shows of the selected file. Raises OseDiffError."""
+        resolved = Resolved(file["controls"])
         if self.is_sequence(file):
             looked = self.look(file)
             facts = self.actions.describe(looked, looked.request.preset, looked.request.words())
             hint = {"text": "These images look like the frames of a video.", "action": "Open as photographs"}
             place = self.locate(looked.task.target, looked.request.output)
-            return facts | describe_sequence(looked) | {"hints": [hint], "place": place}
+            return facts | describe_sequence(looked) | resolved.describe() | {"hints": [hint], "place": place}
         looked, item = self._look_at(file)
-        facts = self.actions.describe(looked, item.preset or "chosen", item.command)
-        automatic = list_automatic(looked.request, item)
+        # the plan passes over what is at the target, but a command must not
+        command = [word for word in item.command if word not in ("--overwrite", "--restart")]
+        facts = self.actions.describe(looked, item.preset or "chosen", command)
+        resolved.add_automatic({name: one for name, one in list_controls(item).items() if name not in SHOWN_OTHERWISE})
         _, checked = self.find_earlier().follow(looked.request)
         target = checked.target if checked.state == MADE_EARLIER and checked.target else looked.task.target
         facts["place"] = self.locate(target, looked.request.output)
         facts["followed"] = list(map(control_name, checked.followed))
-        return facts | describe_item(item) | {"automatic": automatic}
+        return facts | describe_item(item) | resolved.describe()
 
     def describe(self, file: OpenFile) -> dict[str, Any]:
         """Return the findings on a file, with its time and size and the free space. Raises OseDiffError."""
@@ -114,12 +118,9 @@ class Planner:
         source = self.folders.readable(file["source"])
         with arguments_checked():
             controls = controls_from(file["controls"])
-            request = limit_strength(self.actions.request(str(source), controls))
-            unused = list_unused(request)
-            request = request.without(unused)
-            chosen = [name for name in list_chosen(request, file.get("fixed") or []) if name not in unused]
+            request = self.actions.resolve(str(source), controls)
         output = self.folders.choose_output(controls.folder).output / FOLDER
-        return replace(request, restore_into=str(output), chosen=chosen, seconds=float(file.get("seconds") or 0))
+        return replace(request, restore_into=str(output), seconds=float(file.get("seconds") or 0))
 
     def name_result(self, request: Request, file: OpenFile, item: RestoreItem) -> Request:
         """Return the request with its target, under the typed name and type. item: as found. Raises OseDiffError."""
@@ -128,11 +129,16 @@ class Planner:
         controls = controls_from(file["controls"])
         is_image = item.kind == "photo"
         stem, typed_suffix = split_name(controls.name.strip())
-        suffix = (controls.image_format if is_image else controls.container) or typed_suffix or item.target.suffix
-        target = item.target.with_name(self.folders.writable((stem or item.target.stem) + suffix).name)
+        suffix = (controls.image_format if is_image else controls.container) or typed_suffix
+        with arguments_checked():
+            usual = create_restorer(request).name_result(item).target
+        assert usual is not None
+        name = self.folders.writable((stem or usual.stem) + (suffix or usual.suffix)).name
+        target = shorten_name(usual.with_name(name))
         if not self.folders.serves(target.resolve()):
             raise OutputError(f"{target.parent}: is a link out of the folders of this web UI")
-        return replace(request, target=str(target), is_image=is_image, is_named=target != item.target)
+        request = replace(request, target=str(target), is_image=is_image, is_named=target != usual)
+        return request if stem else self.names.choose_target(request)
 
     def locate(self, target: Path, output: Path | None = None) -> str:
         """Return where a result goes, as seen from an output folder if it is in there. None is the usual one."""
@@ -144,14 +150,15 @@ class Planner:
 
     def _find(self, request: Request) -> RestoreItem:
         source = Path(request.source)
-        return find_sources(source, request.restore_into, root=self.folders.find_root(source))[0]
+        return find_sources(source, request.restore_into, root=self.names.choose_root(source))[0]
 
     def _look_at(self, file: OpenFile) -> tuple[Looked, RestoreItem]:
         request = self.build_request(file)
         request = self.name_result(request, file, self._find(request))
         item, _ = plan_request(request)
         if item.state != "planned":
-            raise OutputError(item.summary)
+            has_subject = Path(item.summary).is_absolute()
+            raise OutputError(item.summary if has_subject else f"{item.source.name}: {item.summary}")
         task = create_restorer(request, redoes=True).build_task(item)
         if task.is_image:
             plan = probe(task.source, task.target, scale=task.options.scale, size=task.video.size, overwrite=True)
@@ -193,7 +200,6 @@ def describe_item(item: RestoreItem) -> dict[str, Any]:
         "summary": item.summary,
         "findings": item.findings,
         "controls": list_controls(item),
-        "fixed": list(map(control_name, item.settings)),
         "hints": [describe_hint(words, reason) for words, reason in item.suggestions],
     }
 
@@ -201,17 +207,6 @@ def describe_item(item: RestoreItem) -> dict[str, Any]:
 def describe_sequence(looked: Looked) -> dict[str, Any]:
     summary = f"image sequence: upscale to {looked.plan.width}x{looked.plan.height}"
     return {"state": "planned", "kind": "video", "summary": summary, "findings": ["image sequence"]}
-
-
-def list_chosen(request: Request, fixed: list[str]) -> list[str]:
-    """Return the options that the user has set. Raises ValueError."""
-    usual = preset_values(request.base)
-    values = request.values()
-    chosen = [name for name in values if values[name] != usual[name] or control_name(name) in fixed]
-    chosen = [name for name in chosen if name not in ("scale", "size")]
-    if request.size != "auto":
-        chosen.append("scale" if request.scale else "size")
-    return chosen
 
 
 def list_controls(item: RestoreItem) -> dict[str, Any]:
@@ -225,13 +220,6 @@ def list_controls(item: RestoreItem) -> dict[str, Any]:
     size = planned.video.size or f"x{planned.image.scale:g}"
     container = item.target.suffix if item.target and item.kind == "video" else ".mp4"
     return settings_of(planned) | {"preset": preset.name, "model": item.model, "size": size, "container": container}
-
-
-def list_automatic(request: Request, item: RestoreItem) -> dict[str, Any]:
-    """Return the controls that the plan has set, and not the user."""
-    usual = settings_of(request.base)
-    others = {*map(control_name, request.chosen), *SHOWN_OTHERWISE}
-    return {name: value for name, value in list_controls(item).items() if name not in others and value != usual[name]}
 
 
 def describe_hint(words: str, reason: str) -> dict[str, Any]:

@@ -42,6 +42,15 @@ class StoppedError(Exception):
     """Report that a user stopped the work; raised where it reports its progress."""
 
 
+@contextmanager
+def logging_errors() -> Iterator[None]:
+    """Print an error in a step without which the queue can go on."""
+    try:
+        yield
+    except Exception as error:
+        print(f"warning: {type(error).__name__}: {error}", file=sys.stderr)
+
+
 def is_locked(folder: Path) -> bool:
     """Return whether a program uses the queue in a folder."""
     if not folder.is_dir():
@@ -68,8 +77,8 @@ class Queue:
         self.stopping = self.closing = False
         self.held_by = 0
         self.has_folder: dict[Path, bool] = {}
-        self.reports = Reports(folder)
         self.memory = Memory(folder)
+        self.reports = Reports(folder, self.memory)
         self.awake = ExitStack()
         folder.mkdir(parents=True, exist_ok=True)
         self.lock = make_lock(folder / "lock")
@@ -111,26 +120,35 @@ class Queue:
         return entry
 
     def pause(self, number: int) -> None:
-        """Stop a request until `resume`; finished segments are kept. Nothing happens to one that has ended."""
+        """Stop a request until `resume`; finished segments are kept. Those that wait for it stop too."""
         with self.changed:
             entry = self.entries.get(number)
-            if entry is not None and entry.state in ("waiting", "running"):
-                entry.state = "paused"
-                self._save(entry)
-                self._stop_if_running(number)
+            if entry is None or entry.state not in ("waiting", "running"):
+                return
+            waiting = [one for one in self.entries.values() if one.state == "waiting" and entry.state == "running"]
+            for one in (entry, *waiting):
+                one.state = "paused"
+                one.paused_with = number
+                self._save(one)
+            self._stop_if_running(number)
 
     def resume(self, number: int) -> None:
-        """Let a paused or failed request go on, with the source as it is now if nothing of it is finished."""
+        """Let a paused or failed request go on, and those that were paused with it."""
         with self.changed:
-            entry = self.entries.get(number)
-            if entry is None or entry.is_damaged or entry.state not in ("paused", "failed"):
-                return
-            with suppress(MediaError):
-                entry.stamp = stamp_of(Path(entry.request.source)) if not entry.frames else entry.stamp
-            entry.state, entry.lines, entry.summary = "waiting", (), ""
-            entry.has_other_job = entry.has_damaged_source = False
-            self._save(entry)
-            self.changed.notify_all()
+            for entry in self.entries.values():
+                if entry.number == number or (entry.state == "paused" and entry.paused_with == number):
+                    self._resume(entry)
+
+    def _resume(self, entry: Entry) -> None:
+        """Let a request wait again, with the source as it is now if nothing of it is finished."""
+        if entry.is_damaged or entry.state not in ("paused", "failed"):
+            return
+        with suppress(MediaError):
+            entry.stamp = stamp_of(Path(entry.request.source)) if not entry.frames else entry.stamp
+        entry.state, entry.lines, entry.summary = "waiting", (), ""
+        entry.has_other_job = entry.has_damaged_source = False
+        self._save(entry)
+        self.changed.notify_all()
 
     def restart(self, number: int) -> None:
         """Discard the unfinished work that blocks a request, and let that go on. Raises OutputError."""
@@ -170,8 +188,22 @@ class Queue:
             self._file(number).unlink(missing_ok=True)
             is_running = self.running == number
             self._stop_if_running(number)
-        if not is_running and entry.begun and entry.state != "done":
-            discard_unfinished(Path(entry.request.target))
+        if not is_running and entry.state != "done":
+            self._discard(entry)
+
+    def _discard(self, entry: Entry) -> None:
+        """Remove the unfinished work of a job, and the folders that were made for it. Raises OutputError."""
+        request = entry.request
+        if entry.begun:
+            discard_unfinished(Path(request.target))
+        if not request.restore_into:
+            return
+        with self.changed, suppress(OSError):  # at the first that holds anything
+            running = self.entries.get(self.running or 0)
+            needed = Path(running.request.target).parents if running else ()
+            for folder in Path(request.target).parents:
+                if folder.is_relative_to(request.restore_into) and folder not in needed and folder.exists():
+                    folder.rmdir()
 
     def revise(self, estimate: Callable[[Request], float | None]) -> None:
         """Give the unfinished requests new estimates. estimate: returns seconds, or None to keep the old ones."""
@@ -236,21 +268,36 @@ class Queue:
     def _run(self) -> None:
         with self.awake:
             while (entry := self._next()) is not None:
-                if entry.request.is_image:  # each is too short to keep the computer awake by itself
-                    self.awake.enter_context(Runner().staying_awake())
-                self._carry_out(entry)
+                try:
+                    self._carry_out(entry)
+                except Exception as error:  # one request that fails for whatever reason must not end the others
+                    self._give_up(entry, error)
+
+    def _give_up(self, entry: Entry, error: Exception) -> None:
+        """End a request as failed, with nothing that can fail itself."""
+        traceback.print_exception(error, file=sys.stderr)
+        with self.changed:
+            self.running = None
+            entry.progress = None
+            entry.state = "failed"
+            entry.summary = ""
+            entry.lines = (f"{type(error).__name__}: {error}",)
+            self._save(entry)
 
     def _carry_out(self, entry: Entry) -> None:
+        if entry.request.is_image:  # each is too short to keep the computer awake by itself
+            self.awake.enter_context(Runner().staying_awake())
         try:
             check_stamp(entry)
             outcome = self.work(replace(entry.request, seconds=entry.planned_s), partial(self._report, entry))
             if outcome.ok:
-                self.reports.update(entry.request)
+                with logging_errors():  # the result counts without its report
+                    self.reports.update(entry.request)
         except StoppedError:
             self._end(entry, "waiting", ())  # unless it was paused or removed meanwhile
         except OseDiffError as error:
             self._fail(entry, (str(error),))
-        except Exception as error:  # one request that fails for whatever reason must not end the others
+        except Exception as error:  # its drive may be gone
             traceback.print_exc(file=sys.stderr)
             self._fail(entry, (f"{type(error).__name__}: {error}",))
         else:
@@ -269,7 +316,8 @@ class Queue:
         if self.closing or not all(map(is_present, entry.request.folders)):
             self._end(entry, "waiting", ())
         else:
-            self.reports.update(entry.request, entry.summary or " ".join(lines[:1]))
+            with logging_errors():
+                self.reports.update(entry.request, entry.summary or " ".join(lines[:1]))
             self._end(entry, "failed", lines)
 
     def _next(self) -> Entry | None:
@@ -284,8 +332,9 @@ class Queue:
                     entry.state, entry.progress = "running", None
                     self._save(entry)
                     return entry
-                MODELS.release()
-                self.awake.close()
+                with logging_errors():
+                    MODELS.release()
+                    self.awake.close()
                 self.changed.wait(RECHECK_S if self._find_waiting() else None)
 
     def _end(self, entry: Entry, state: State, lines: tuple[str, ...], ok: bool = False) -> None:
@@ -299,9 +348,9 @@ class Queue:
             self._save(entry)
             if state == "done":
                 self._forget(self._list_outdated(entry, "done"))
-        if removed and state != "done" and entry.begun:
+        if removed and state != "done":
             try:
-                discard_unfinished(Path(entry.request.target))
+                self._discard(entry)
             except OutputError as error:
                 with self.changed:
                     self.entries[entry.number] = entry
@@ -325,12 +374,13 @@ class Queue:
     def _load(self) -> None:
         """Read the requests of an earlier program; what ran then waits."""
         for entry in read_entries(self.folder):
-            entry.frames = frames_of(entry.request) if entry.state in OPEN else None
+            with logging_errors():
+                entry.frames = frames_of(entry.request) if entry.state in OPEN else None
             self.entries[entry.number] = entry
 
     def _save(self, entry: Entry) -> None:
         if self.entries.get(entry.number) is entry:  # else it was removed
-            with suppress(OSError):  # on a full disk the last record stays valid: at worst the job resumes again
+            with logging_errors():  # on a full disk the last record stays valid: at worst the job resumes again
                 write_entry(self._file(entry.number), entry)
 
     def _file(self, number: int) -> Path:

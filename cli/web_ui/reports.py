@@ -1,26 +1,36 @@
-"""Keep the report of each output folder up to date, with the files that could not be restored."""
+"""Keep the report of each output folder up to date, with the files that could not be restored, and find its parts."""
 
+import hashlib
+import os
 import threading
 from contextlib import suppress
 from pathlib import Path
 
 from cli.web_ui.json_files import read_json, write_json
+from cli.web_ui.memory import Memory
 from cli.web_ui.request import Request
 from cli.web_ui.work import build_item
 from osediff_video import OseDiffError, RestoreItem, Restorer
+from osediff_video.job.result_store import REPORT_FOLDER
+from osediff_video.workflow.restore.records import find_in_output
+from osediff_video.workflow.restore.report import NAME as REPORT
+
+PARTS = (".css", ".js", ".jpg", ".png")
 
 
 class Reports:
     """Remember the failed files beside the queue, since the report is written anew after every job."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, memory: Memory) -> None:
         self.file = folder / "failures.json"
+        self.memory = memory
         self.lock = threading.Lock()
 
     def update(self, request: Request, reason: str = "") -> None:
         """Note how a job has ended, and write its report. reason: why it has failed."""
         if request.restore_into:
             self.note(request, reason)
+            self.memory.store_outputs([request.restore_into])
             self.write(request.restore_into)
 
     def note(self, request: Request, reason: str) -> None:
@@ -39,11 +49,33 @@ class Reports:
         with self.lock, suppress(OseDiffError, OSError):
             Restorer(folder).write_page(self._list_failed(folder))
 
+    def link_latest(self) -> str | None:
+        """Return the address of the report of the latest output folder that has one."""
+        reported = (folder for folder in self.memory.recall_outputs() if os.path.lexists(Path(folder, REPORT)))
+        return next((f"report/{hash_folder(folder)}/{REPORT}" for folder in reported), None)
+
+    def find_part(self, key: str, name: str) -> Path | None:
+        """Return a report, made anew, or one of its pictures or results. key: of its folder, as in its address."""
+        folder = next((one for one in self.memory.recall_outputs() if hash_folder(one) == key), None)
+        if folder is None:
+            return None
+        if name == REPORT:
+            self.write(folder)
+        output = Path(folder).resolve()
+        path = (output / name).resolve()
+        is_own = path == output / REPORT or (path.parent == output / REPORT_FOLDER and path.suffix in PARTS)
+        is_result = path.is_relative_to(output) and find_in_output(output, path) is not None
+        return path if (is_own or is_result) and path.is_file() else None
+
     def _list_failed(self, folder: str) -> list[RestoreItem]:
         items = []
         for source, failure in read_json(self.file).items():
             with suppress(KeyError, TypeError):  # a damaged file
-                if failure["folder"] == folder and Path(source).exists():
+                if failure["folder"] == folder and os.path.lexists(source):
                     reason = str(failure["reason"]).removeprefix(f"{source}: ")
                     items.append(RestoreItem(Path(source), str(failure["name"]), state="failed", summary=reason))
         return items
+
+
+def hash_folder(folder: str) -> str:
+    return hashlib.sha256(os.fsencode(folder)).hexdigest()[:16]

@@ -8,17 +8,21 @@ from itertools import chain, count
 from pathlib import Path
 from typing import Any
 
-from cli.web_ui.actions import arguments_checked, controls_from
+from cli.web_ui.actions import arguments_checked
+from cli.web_ui.controls import controls_from
 from cli.web_ui.earlier import EarlierResults
-from cli.web_ui.entries import OPEN
+from cli.web_ui.entries import OPEN, Entry
 from cli.web_ui.facts import shortened
 from cli.web_ui.planning import OpenFile, Planner
 from cli.web_ui.request import Request
 from cli.web_ui.work import build_item
 from osediff_video import MADE_EARLIER, MediaError, OseDiffError, OutputError, find_sources
+from osediff_video.files.target import shorten_name
+from osediff_video.options.control_wording import name_controls
 from osediff_video.options.model_labels import label_model
 
 EARLIER = ("ask", "replace", "keep", "skip")
+IN_QUEUE = "is in the queue with other settings; replacing it discards its finished frames"
 
 
 @dataclass
@@ -47,29 +51,35 @@ class Start:
                 if checked := self.check(named):
                     requests.append(checked)
         if self.conflicts and self.earlier == "ask":
-            lines = [f"{Path(target).name} {reason}" for target, reason in self.conflicts.items()]
-            return {"errors": [], "conflicts": lines}
+            return {"errors": [], "conflicts": list(self.conflicts.values())}
         self.report_refused()
         actions = self.planner.actions
+        self.planner.names.store_roots([Path(request.source) for request in requests])
         for request in requests:
             with self.noting_errors():
                 if request.target not in self.conflicts:
-                    actions.queue.add(request)
+                    self.queue_job(request)
                 elif self.earlier == "replace":
-                    actions.queue.add(replace(request, overwrite=True))
+                    if rival := self.open_jobs.get(request.target):
+                        actions.queue.remove(rival.number)
+                    self.queue_job(replace(request, overwrite=True))
                 elif self.earlier == "keep":
-                    actions.queue.add(self.name_second(request))
+                    self.queue_job(self.name_second(request))
         for file in sequences:
             with self.noting_errors():
                 actions.add(file["source"], controls_from(file["controls"]))
         return {"errors": [shortened(error, actions.folders) for error in dict.fromkeys(self.errors)]}
+
+    def queue_job(self, request: Request) -> None:
+        self.planner.actions.queue.add(request)
+        self.planner.names.reserve(request)
 
     @contextmanager
     def noting_errors(self) -> Iterator[None]:
         """Let a file that is refused not stop the others."""
         try:
             yield
-        except OseDiffError as error:
+        except (OseDiffError, OSError) as error:
             self.errors.append(str(error))
 
     def collect(self, files: Sequence[OpenFile], sequences: list[OpenFile]) -> dict[Path, tuple[Request, OpenFile]]:
@@ -88,37 +98,22 @@ class Start:
 
     def name_results(self, requests: dict[Path, tuple[Request, OpenFile]]) -> Iterator[Request]:
         """Yield each request with its target. Served files keep their subfolders; dropped ones have none."""
-        groups: dict[tuple[str, Path | None], list[Path]] = {}
-        roots = self.choose_roots(list(requests))
+        groups: dict[tuple[str, Path], list[Path]] = {}
         for path, (request, _) in requests.items():
-            groups.setdefault((request.restore_into, roots[path]), []).append(path)
-        taken = set[str]()
-        for (output, root), paths in groups.items():
-            for item in find_sources(paths, output, root=root):
+            groups.setdefault((request.restore_into, path.parent), []).append(path)
+        for (output, _), paths in groups.items():
+            for item in find_sources(paths, output, root=self.planner.names.choose_root(paths[0])):
                 with self.noting_errors():
-                    request = self.planner.name_result(*requests[item.source], item)
-                    if request.target in taken:  # a.jpg and a.png, both as PNG
-                        target = Path(request.target)
-                        request = replace(request, target=str(target.with_stem(item.source.name)), is_named=True)
-                    taken.add(request.target)
-                    yield request
-
-    def choose_roots(self, sources: Sequence[Path]) -> dict[Path, Path | None]:
-        """Return the folder whose layout each result mirrors. Of folders with one name, the first queued keeps it."""
-        folders = self.planner.folders
-        queued = [Path(entry.request.source) for entry in self.planner.actions.queue.listed()]
-        owners: dict[Path, Path] = {}
-        roots = {}
-        for source in (*queued, *sources):
-            root = folders.find_root(source)
-            is_taken = root and owners.setdefault(source.parent.relative_to(root), root) != root
-            roots[source] = folders.find_distinct_root(source) if is_taken else root
-        return roots
+                    yield self.planner.name_result(*requests[item.source], item)
 
     def check(self, request: Request) -> Request | None:
         """Return a request to queue and note its conflict; None if nothing is to be done. Raises OseDiffError."""
-        if self.is_queued(request):
+        rival = self.open_jobs.get(request.target)
+        if self.is_queued(request) or (rival and rival.request.settings_key == request.settings_key):
             raise OutputError(f"{Path(request.source).name}: is in the queue already")
+        if rival:
+            self.note_conflict(request, Path(request.target), IN_QUEUE)
+            return request
         request, item = self.results.follow(request)
         if item.state == MADE_EARLIER:
             return None if str(item.target) in self.finished else request
@@ -127,9 +122,19 @@ class Start:
             if request.source in self.suspects:  # the browser shows the reason already
                 return None
             raise MediaError(f"{Path(request.source).name}: {reason}")
-        if item.needs_overwrite:
-            self.conflicts[request.target] = item.summary.removeprefix(f"{item.target}: ")
+        if item.needs_overwrite and item.target:
+            self.note_conflict(request, item.target, item.summary.removeprefix(f"{item.target}: "))
         return request
+
+    def note_conflict(self, request: Request, lost: Path, reason: str) -> None:
+        """Note what is in the way of a request. lost: the file that would be replaced, perhaps under another name."""
+        name = lost.relative_to(request.restore_into) if lost.is_relative_to(request.restore_into) else lost
+        self.conflicts[request.target] = f"{name} {name_controls(reason)}"
+
+    @cached_property
+    def open_jobs(self) -> dict[str, Entry]:
+        """Return the jobs that are not finished, by their target."""
+        return {entry.request.target: entry for entry in self.planner.actions.queue.listed() if entry.state in OPEN}
 
     def find_fault(self, request: Request) -> str:
         """Return why a source cannot be restored, or "". Only a doubtful one is planned, which takes a second."""
@@ -174,6 +179,6 @@ class Start:
         queued = {entry.request.target for entry in self.planner.actions.queue.listed() if entry.state in OPEN}
         label = label_model(request.model)
         marks = chain([label], (f"{label} {number}" for number in count(2)))
-        paths = (target.with_stem(f"{target.stem} ({mark})") for mark in marks)
+        paths = (shorten_name(target, f" ({mark})") for mark in marks)
         free = next(path for path in paths if not path.exists() and str(path) not in queued)
         return replace(request, target=str(free), is_named=True)

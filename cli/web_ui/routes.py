@@ -5,20 +5,21 @@ import re
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
-from urllib.parse import parse_qsl
+from urllib.parse import parse_qsl, unquote
 
 from anyio import to_thread
 from starlette.applications import Starlette
 from starlette.requests import ClientDisconnect, Request
-from starlette.responses import FileResponse, Response
+from starlette.responses import FileResponse, PlainTextResponse, Response
 from starlette.routing import BaseRoute, Mount, Route
 from starlette.staticfiles import StaticFiles
 
 from cli.web_ui import uploads
 from cli.web_ui.access import Access
-from cli.web_ui.actions import STATIC, Actions, controls_from
+from cli.web_ui.actions import STATIC, Actions
 from cli.web_ui.browsing import describe_folder, open_path
-from cli.web_ui.facts import BROWSER_VIDEOS, REPORT, setup_facts, shortened
+from cli.web_ui.controls import controls_from
+from cli.web_ui.facts import BROWSER_VIDEOS, setup_facts, shortened
 from cli.web_ui.form import PREFIX
 from cli.web_ui.middleware import OwnerOnly, QuietStop, SameOriginOnly, answer
 from cli.web_ui.models import Models, list_prefilter_files
@@ -27,7 +28,7 @@ from cli.web_ui.restoring import Start
 from cli.web_ui.views import Views, picture_of, read_poster
 from osediff_video import OseDiffError
 
-REPORT_PARTS = (".css", ".js", ".mp4", ".jpg", ".jpeg", ".png", ".webp", ".avif", ".bmp", ".tif", ".tiff")
+NO_REPORT = "There is nothing to show: the results in this output folder were moved or deleted."
 OF_LIVE_FRAME = {"keep_rotation": False, "strict": False}  # it is shown upright, and is not encoded
 Body = dict[str, Any]
 
@@ -69,7 +70,7 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
     def status(request: Request) -> Response:
         previewing = views.progress(request.query_params.get("client", ""))
         facts = {"jobs": actions.listed(is_local), "preview": previewing, "downloads": models.progress()}
-        return answer(facts)
+        return answer(facts | {"report": actions.queue.reports.link_latest()})
 
     def setup(_: Request) -> Response:
         remembered = actions.queue.memory.recall_settings()
@@ -101,7 +102,7 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         post("output/check", lambda body: {"is_ready": actions.folders.can_write_to(body["path"])}),
         post("sample", lambda _: {"source": str(actions.sample())}),
         post("open", lambda body: open_path(actions.folders, body["source"], bool(body.get("as_photos")))),
-        post("settings", lambda body: actions.check(controls_from(body["controls"]))),
+        post("settings", lambda body: actions.check(body["controls"])),
         *list_view_routes(actions, views, planner),
         post("plan", planner.inspect),
         post("findings", planner.describe),
@@ -119,16 +120,19 @@ def list_queue_routes(actions: Actions, planner: Planner, is_local: bool) -> lis
         actions.act(body["number"], body["action"], is_local)
         return jobs()
 
-    def remove_all(state: str) -> Body:
-        for entry in reversed(actions.queue.listed()):
-            if entry.state == state:
-                actions.queue.remove(entry.number)
+    def act_on_all(action: Callable[[int], None], *states: str) -> Body:
+        with actions.queue.changed:  # or a job would start meanwhile
+            for entry in actions.queue.listed():
+                if entry.state in states:
+                    action(entry.number)
         return jobs()
 
     return [
         post("restore", lambda body: Start(planner, body["earlier"]).add(body["files"]) | jobs()),
-        post("queue/cancel", lambda _: remove_all("waiting")),
-        post("queue/clear", lambda _: remove_all("done")),
+        post("queue/pause", lambda _: act_on_all(actions.queue.pause, "running", "waiting")),
+        post("queue/resume", lambda _: act_on_all(actions.queue.resume, "paused")),
+        post("queue/cancel", lambda _: act_on_all(actions.queue.remove, "waiting")),
+        post("queue/clear", lambda _: act_on_all(actions.queue.remove, "done")),
         post("queue/{number:int}/{action}", act),
     ]
 
@@ -141,7 +145,7 @@ def list_view_routes(actions: Actions, views: Views, planner: Planner) -> list[B
 
     def preview_frame(body: Body) -> Body:
         upright = body["controls"] | {PREFIX + name: value for name, value in OF_LIVE_FRAME.items()}
-        return views.preview_frame(planner.look(body | {"controls": upright}), controls_from(upright).start or 0)
+        return views.preview_frame(planner.look(body | {"controls": upright}), float(body.get("at") or 0))
 
     def convert_source(body: Body) -> Body:
         return views.convert_source(actions.folders.readable(body["source"]), controls_from(body["controls"]))
@@ -186,17 +190,13 @@ def file_routes(actions: Actions, views: Views) -> list[BaseRoute]:
         return send(actions.folders.readable(actions.finished(request.path_params["number"]).request.source))
 
     def report(request: Request) -> Response:
-        folder = actions.finished(request.path_params["number"]).request.restore_into
-        path = actions.folders.readable(str(Path(folder, request.path_params["name"])))
-        is_part = path.name == REPORT or path.suffix.lower() in REPORT_PARTS
-        return (
-            send(path)
-            if folder and is_part and path.is_relative_to(Path(folder).resolve())
-            else Response(status_code=404)
-        )
+        key = request.path_params["key"]
+        address = unquote(request.scope["raw_path"].decode("latin-1"), errors="surrogateescape")
+        path = actions.queue.reports.find_part(key, address.partition(f"/{key}/")[2])
+        return send(path) if path else PlainTextResponse(NO_REPORT, 404)
 
     return [
-        Route("/report/{number:int}/{name:path}", report),
+        Route("/report/{key}/{name:path}", report),
         Route("/", lambda _: send(STATIC / "index.html")),
         Route("/picture", picture),
         Route("/video", video),

@@ -179,10 +179,12 @@ def working(folders: Folders, work: Work) -> Iterator[tuple[Actions, Views]]:
     take_over(folders, place)
     estimates = Estimates()
     queue = Queue(place, work)
+    queue.memory.store_outputs(entry.request.restore_into for entry in reversed(queue.listed()))
     if folders.is_personal:
         folders = add_earlier_places(folders, queue)
     with queue, keeping_views(place.name) as views:
-        remove_unneeded(folders.uploads, place.parent)
+        with suppress(OSError):  # an entry that cannot be read may need any of them
+            remove_unneeded(folders.uploads, place.parent)
         yield Actions(folders, queue, estimates=estimates), Views(folders, queue, views, estimates=estimates)
 
 
@@ -202,7 +204,6 @@ def add_earlier_places(folders: Folders, queue: Queue) -> Folders:
     """Return the folders with the files of a queue and its settings, which starts in other folders have served."""
     requests = [entry.request for entry in reversed(queue.listed()) if not entry.is_damaged]
     memory = queue.memory
-    memory.store_outputs(request.restore_into for request in requests)
     paths = [*memory.recall_outputs(), memory.recall_settings()["output"], *memory.recall_models()]
     paths += [path for request in requests for path in (request.source, request.target)]
     return replace(folders, earlier=frozenset(Path(path) for path in paths if path))

@@ -16,7 +16,9 @@ from urllib.parse import quote
 
 from PIL import Image
 
-from cli.web_ui.actions import Controls, Looked, seconds
+from cli.web_ui.actions import Looked, seconds
+from cli.web_ui.comparing import find_stabilization, plan_excerpt
+from cli.web_ui.controls import Controls
 from cli.web_ui.entries import Entry
 from cli.web_ui.estimates import Cost, Estimates
 from cli.web_ui.facts import estimate_of
@@ -203,20 +205,20 @@ class Views:
             "slowdown": float(request.video_options().slowdown),
         }
         names = {"name": target.name, "summary": entry.summary, "download": f"result/{number}?download"}
+        is_stabilized = bool(find_stabilization(request))
         window = None if request.is_image else kept_part(Path(request.source), request.video_options(), self.folder)
-        return pair | times | names | {"video": not request.is_image, "window": window}
+        return pair | times | names | {"video": not request.is_image, "window": window, "is_stabilized": is_stabilized}
 
-    def excerpt(self, entry: Entry, at_s: float) -> dict[str, str]:
-        """Convert a few seconds of a finished job and its source for a browser that cannot play them."""
-        request, start = entry.request, Fraction(seconds(at_s) or 0)
-        slowdown = request.video_options().slowdown
-        offset = start / slowdown + Fraction(request.start or 0)
+    def excerpt(self, entry: Entry, at_s: float) -> dict[str, Any]:
+        """Convert a few seconds of a finished job and its source, so that any browser plays them with one view."""
+        request = entry.request
+        start = Fraction(seconds(at_s) or 0)
         of_result = VideoOptions(start_s=start, end_s=start + EXCERPT_S, deinterlace="off")
-        of_source = replace(request.video_options(), start_s=offset, end_s=offset + EXCERPT_S / slowdown, size=None)
+        of_source, ahead_s = plan_excerpt(request, start, EXCERPT_S, self.folder)
         with self.new_view() as folder:
             after = browser_clip(request.target, folder / "after.mp4", of_result)
             before = browser_clip(request.source, folder / "before.mp4", of_source)
-        return {"before": address(before), "after": address(after)}
+        return {"before": address(before), "after": address(after), "offset": float(ahead_s)}
 
 
 def address(path: Path) -> str:

@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import MISSING, dataclass, field, fields
 from decimal import Decimal
+from fractions import Fraction
 from functools import cache
 from numbers import Real
 from os import PathLike
@@ -152,6 +153,8 @@ class OptionSpec:
             return [self.flag, "none"] if "none" in self.choices else []
         if self.kind == "bool":
             return [self.flag if value else f"--no-{self.flag[2:]}"]
+        if isinstance(value, Fraction) and Fraction(str(float(value))) == value:
+            value = float(value)
         return [self.flag, str(value).removesuffix(".0") if isinstance(value, float) else str(value)]
 
     def _has_type(self, value: Any) -> bool:

@@ -80,7 +80,7 @@ class CompactUpscaler(Upscaler):
     def find_damage(self, image: ImageArray) -> Controls | None:
         """Estimate the damage of a single image, unless all controls are 0, and report what auto repairs."""
         is_needed = is_automatic(self.options) or self.restores
-        found = estimate_image_damage(image) if self.estimator and is_needed else None
+        found = estimate_image_damage(image, self.damage_sample) if self.estimator and is_needed else None
         if found and is_automatic(self.options) and any(chosen_controls(self.options, found, is_image=True)):
             self.report(describe_repairs(self.options, found, is_image=True))
         return found

@@ -187,6 +187,8 @@ class Upscaler:
     """The numbers that its bundle takes for controls at auto."""
     estimator: "DamageEstimator | None" = None
     """Finds the values of the controls that are at auto."""
+    damage_sample: ImageArray | None = None
+    """The part of an image on which they are found, where the rest is transparent."""
     minutes_per_megapixel = 0.0
     """The estimated time of a large model on this CPU; 0 for other models and devices."""
     uses_torch = True
@@ -329,6 +331,14 @@ class Upscaler:
             raise CheckpointError(f"{self.name} was loaded with another prefilter; load it again with these options")
         other = copy.copy(self)
         other.options = with_defaults(options, self.defaults)
+        return other
+
+    def with_damage_sample(self, part: ImageArray | None) -> Self:
+        """Return the same model for an image of which only this part shows the damage; None is all of it."""
+        if part is None:
+            return self
+        other = copy.copy(self)
+        other.damage_sample = part
         return other
 
     def for_damage(self, found: Controls | None, is_image: bool = False) -> Self:

@@ -91,6 +91,7 @@ class RestoredUpscaler(Upscaler):
         model = copy.copy(self.compact)
         model.options = self.choose_restoration_options()
         model.estimator = self.estimator
+        model.damage_sample = self.damage_sample
         return model
 
     def restore(self, request: Request, size: Size) -> tuple[Self, Request]:

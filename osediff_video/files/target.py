@@ -7,6 +7,7 @@ there already, also when it appeared while the work was done.
 
 import os
 import re
+import zlib
 from collections.abc import Callable, Collection, Sequence
 from itertools import count
 from pathlib import Path
@@ -33,6 +34,8 @@ LONGEST_NAME_BYTES = 255
 """What nearly every file system takes."""
 JOB_NAME_BYTES = 24
 """Room for what is added to the name of a video while it is made."""
+SHORTENED_BYTES = 180
+"""What is kept of a name that is too long, so that there is room for a number, a language or a model."""
 NOT_ON_WINDOWS = re.compile(r'[<>:"|?*]|^(?:con|prn|aux|nul|com[1-9]|lpt[1-9])(?=\.|$)', re.IGNORECASE)
 IN_USE = "is write-protected or open in another program; close it there, then run the same command again"
 
@@ -223,11 +226,20 @@ def check_parent(target: Path, creates_folder: bool = False) -> None:
         raise OutputError(f"{folder}: not writable; choose another output")
 
 
-def add_number(target: Path, is_taken: Callable[[Path], bool], pattern: str = "{} ({})") -> Path:
+def shorten_name(target: Path, mark: str = "") -> Path:
+    """Return the target with a mark before its extension. A name that is too long is cut, and told apart by a hash."""
+    suffix = target.suffix if is_media(target) or os.path.isfile(target) else ""  # noqa: PTH113 - never raises
+    stem = target.name.removesuffix(suffix)  # the name of a folder may have dots
+    longest = LONGEST_NAME_BYTES - (0 if suffix.lower() in WRITABLE_IMAGES else JOB_NAME_BYTES)
+    if len(os.fsencode(stem + mark + suffix)) > longest:
+        whole = os.fsencode(stem)
+        stem = f"{whole[:SHORTENED_BYTES].decode(errors='ignore')}~{zlib.crc32(whole):08x}"
+    return target.with_name(stem + mark + suffix)
+
+
+def add_number(target: Path, is_taken: Callable[[Path], bool], pattern: str = " ({})") -> Path:
     """Return the target, numbered from 2 if it is taken."""
-    suffix = target.suffix if is_media(target) else ""  # the name of a folder may have dots
-    stem = target.name.removesuffix(suffix)
-    numbered = (target.with_name(pattern.format(stem, number) + suffix) for number in count(2))
+    numbered = (shorten_name(target, pattern.format(number)) for number in count(2))
     return next(path for path in numbered if not is_taken(path)) if is_taken(target) else target
 
 
@@ -245,12 +257,12 @@ def result_name(source: Path, scale: str) -> str:
     if source.is_dir() or is_pattern(source):
         return f"{split_pattern(source)[0].resolve().name}_{scale}"
     suffix = source.suffix.lower() if source.suffix.lower() in CONTAINERS else ".mkv"
-    return f"{source.stem}_{scale}{suffix}"
+    return shorten_name(Path(source.stem + suffix), f"_{scale}").name
 
 
 def default_image_target(source: Path, label: str) -> Path:
     """Return where the result of one image goes unasked: a PNG beside it, named by `label` ("x4", "1080p")."""
-    return source.parent / f"{source.stem}_{label}.png"
+    return shorten_name(source.parent / f"{source.stem}.png", f"_{label}")
 
 
 def name_page(target: Path, number: int) -> Path:
@@ -266,5 +278,4 @@ def find_first_page(path: Path) -> Path:
 def name_edited(target: Path) -> Path:
     """Return the free name under which a file is kept: a (edited).jpg."""
     target = split_pattern(target)[0]
-    name = f"{target.name} (edited)" if target.is_dir() else f"{target.stem} (edited){target.suffix}"
-    return add_number(target.with_name(name), os.path.lexists)
+    return add_number(shorten_name(target, " (edited)"), os.path.lexists)

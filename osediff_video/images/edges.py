@@ -4,13 +4,14 @@ from typing import Any, cast
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
+from numpy.typing import ArrayLike, NDArray
 
 from osediff_video.types import ImageArray, Plane
 from osediff_video.types.frame import Frame, Samples
 
 LEAST_VARYING_SHARE = 0.1
 """Of neighbouring pixels. Under a sprite lies one colour."""
+JPEG_BLOCK_PX = 16
 
 
 def extend_colors(image: ImageArray, alpha: Plane | None) -> ImageArray:
@@ -24,6 +25,27 @@ def extend_colors(image: ImageArray, alpha: Plane | None) -> ImageArray:
     weight = alpha.astype(np.float32)[..., None] / np.float32(np.iinfo(alpha.dtype).max)
     filled = np.rint(filled_from(image.astype(np.float32) * weight, weight))
     return cast(ImageArray, np.where(alpha[..., None] > 0, image, filled.astype(image.dtype)))
+
+
+def cut_visible_part(image: ImageArray, alpha: Plane | None) -> ImageArray | None:
+    """Return a large rectangle without a transparent pixel; None if all or nothing is transparent."""
+    if alpha is None or alpha.all() or not alpha.any():
+        return None
+    is_visible = alpha > 0
+    distances = cv2.distanceTransform(np.pad(is_visible, 1).astype(np.uint8), cv2.DIST_C, 3)[1:-1, 1:-1]
+    row, column = divmod(int(distances.argmax()), alpha.shape[1])
+    reach = int(distances[row, column]) - 1
+    rows = find_run(is_visible[:, column - reach : column + reach + 1].all(axis=1), row)
+    columns = find_run(is_visible[rows].all(axis=0), column)
+    return image[rows, columns].copy()
+
+
+def find_run(flags: ArrayLike, place: int) -> slice:
+    """Return the run of true flags around a place, beginning on the grid of JPEG's blocks if it can."""
+    gaps = np.flatnonzero(np.logical_not(flags))
+    start = int(gaps[gaps < place].max(initial=-1)) + 1
+    stop = int(gaps[gaps > place].min(initial=np.size(flags)))
+    return slice(min(start + -start % JPEG_BLOCK_PX, place), stop)
 
 
 def hides_picture(image: ImageArray, alpha: Plane) -> bool:

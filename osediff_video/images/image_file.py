@@ -30,7 +30,7 @@ from osediff_video.images.conversion import (
 )
 from osediff_video.images.decode import RAW, decode, decode_page, first_line
 from osediff_video.images.decoded import Decoded
-from osediff_video.images.edges import extend_colors
+from osediff_video.images.edges import cut_visible_part, extend_colors
 from osediff_video.images.encode import SIXTEEN_BIT, encode
 from osediff_video.images.hdr_stills import SRGB_TAGS, is_like_srgb, parse_color, tag_color, to_full_range
 from osediff_video.images.metadata import JPEG, TIFF, XMP_ROOM, Metadata, describe_losses
@@ -90,6 +90,11 @@ class ImageFile:
     def model_input(self) -> ImageArray:
         """Return the image with its colours extended under what is transparent, so that none bleed out from there."""
         return extend_colors(self.image, self.alpha)
+
+    @property
+    def visible_part(self) -> ImageArray | None:
+        """Return the part on which damage is estimated, since extended colours have no noise; None for all."""
+        return cut_visible_part(self.image, self.alpha)
 
     def with_image(self, image: ImageArray, alpha: Plane | None = None) -> "ImageFile":
         """Return the same file around a larger image; resolution and stated sizes grow. alpha: None is bicubic."""

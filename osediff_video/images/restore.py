@@ -76,7 +76,7 @@ def restore_file(
     try:
         if wish is not None:
             return published_file(upscaler, file, wish)
-        upscaler = upscaler.for_factor(factor_between(file.image.shape, size))
+        upscaler = upscaler.for_factor(factor_between(file.image.shape, size)).with_damage_sample(file.visible_part)
         options = upscaler.options
 
         def upscale(image: ImageArray) -> tuple[ImageArray, list[str]]:

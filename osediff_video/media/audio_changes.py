@@ -31,6 +31,7 @@ HEADER_MASKS = {
 The other codecs tell decoders the channels in each frame, in every container.
 """
 
+ADTS_CHANNELS = 0x1C000
 SYNC_BYTES = (b"\xff", b"\x0b")
 LEAST_PACKETS = 3
 """Fewer are damage."""
@@ -45,7 +46,9 @@ class ParameterWatch:
     """Look at the packets of copied audio. keeps_headers: the output has the header of each frame, as MPEG-TS does."""
 
     def __init__(self, stream: Stream, keeps_headers: bool) -> None:
-        self.mask = 0 if keeps_headers else HEADER_MASKS.get(codec_name(stream).removesuffix("float"), 0)
+        self.mask = HEADER_MASKS.get(codec_name(stream), 0)
+        if keeps_headers and codec_name(stream) == "aac":
+            self.mask &= ~ADTS_CHANNELS  # another sample rate still gives FFmpeg wrong times
         self.extradata = stream.codec_context.extradata
         if codec_name(stream) == "aac" and self.extradata and stream.container.format.name != "mpegts":
             self.mask = 0  # its frames have no headers

@@ -97,6 +97,9 @@ def first_audible(path: Path, index: int | None) -> Fraction | None:
 
 def lag(before: NDArray[np.float32], after: NDArray[np.float32], tolerance_s: Fraction) -> Fraction | None:
     """Return by how many seconds the second excerpt lags the first; None where they are not alike."""
+    is_compared = ~np.logical_or.accumulate(np.isnan(before + after))
+    before = np.where(is_compared, before, 0)
+    after = np.where(is_compared, after, 0)
     correlation = np.fft.irfft(np.fft.rfft(after, 2 * len(after)) * np.conj(np.fft.rfft(before, 2 * len(before))))
     correlation = np.concatenate([correlation[-MAX_LAG:], correlation[: MAX_LAG + 1]])  # lags from -1 s to 1 s
     best = int(correlation.argmax())
@@ -149,12 +152,17 @@ def stamped_samples(path: Path, index: int | None, from_s: Fraction | None = Non
 
 
 def downmix(packets: Iterable[Packet]) -> Iterator[Piece]:
+    """Yield mono pieces. After a change of form they are NaN: joined recordings overlap there, and are checked apart."""
     decoder = AudioDecoder()
     frames = (frame for packet in packets for frame in decoder.decode(packet))
-    for _, run in itertools.groupby(frames, describe_form):
+    for changes, (_, run) in enumerate(itertools.groupby(frames, describe_form)):
         resampler = AudioResampler("flt", "mono", SAMPLE_RATE, threads=1)  # which takes frames of one form only
         for frame in run:
             with suppress(av.FFmpegError, ValueError):
                 for piece in resampler.resample(frame):
                     if piece is not None and piece.pts is not None and piece.time_base is not None:
-                        yield piece.pts * Fraction(piece.time_base), piece.to_ndarray()[0]
+                        samples = piece.to_ndarray()[0]
+                        yield (
+                            piece.pts * Fraction(piece.time_base),
+                            np.full_like(samples, np.nan) if changes else samples,
+                        )

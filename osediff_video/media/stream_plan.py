@@ -38,7 +38,7 @@ AUDIO_CODECS = {"mp4": "aac", "mov": "aac", "mpegts": "aac", "webm": "libopus", 
 
 TRANSPORT_STREAM = {
     "video": {"mpeg1video", "mpeg2video", "mpeg4", "h264", "hevc", "vc1"},
-    "audio": {"mp2", "mp3", "mp3float", "aac", "aac_latm", "ac3", "eac3", "dca", "opus", "libopus"},
+    "audio": {"mp2", "mp3", "aac", "aac_latm", "ac3", "eac3", "dca", "opus", "libopus"},
     "subtitle": {"dvbsub", "dvb_subtitle", "dvb_teletext", "libzvbi_teletextdec"},
     "data": {"scte_35", "timed_id3", "klv"},
 }
@@ -295,7 +295,8 @@ def kind_of(stream: Stream) -> str:
 def codec_name(stream: Stream) -> str:
     context = stream.codec_context
     # what FFmpeg does not know has neither codec nor name
-    return context.name if context is not None else getattr(stream, "name", None) or ""
+    name = context.name if context is not None else getattr(stream, "name", None) or ""
+    return name.removesuffix("float")  # MP3 has two decoders
 
 
 def is_text(stream: Stream) -> bool:

@@ -1,8 +1,12 @@
-"""Bring a user's preset file into its current form."""
+"""Bring a user's preset file into its current form, and recall what the bundled ones said."""
 
 from typing import Any
 
 from osediff_video.migrations.model_names import migrate_model_name
+
+REPAIRS = frozenset({"deflicker", "despot", "stabilize", "chroma_shift"})
+ADDED_IN_0_12_0: dict[str | None, frozenset[str]] = {"archive": REPAIRS | {"tv"}, "film-scan": REPAIRS}
+"""Keys of bundled presets. The records of `restore` hold a hash of all keys."""
 
 
 def migrate_preset(values: dict[str, Any]) -> dict[str, Any]:

@@ -213,7 +213,7 @@ class VideoOptions:
         group=RESTORATION, rare=True, per_scene=True, stage="remove dirt", uses_cuts=True,
     )
     stabilize: bool = option(
-        False, help="Remove camera shake and gate weave, and keep pans. Zooms in by up to 15% to hide the borders.",
+        False, help="Remove camera shake and gate weave, and keep pans. Zooms in by up to --max-zoom to hide borders.",
         group=RESTORATION, rare=True, per_scene=True, stage="stabilize", uses_cuts=True,
     )
     slow_motion: Converted[str | None, float] = option(
@@ -241,6 +241,10 @@ class VideoOptions:
         False, help="Give the frames of an image sequence the names and the format of their sources. A pattern as "
         "output sets another format.", group=OUTPUT, rare=True, web=False, commands=("upscale", "plan"),
         in_presets=False,
+    )
+    max_zoom: float = option(
+        15.0, help="The most that --stabilize zooms in, in percent. Shake that needs more is reduced, not removed.",
+        range=(1, 15), metavar="PERCENT", group=RESTORATION, rare=True, ignored_if={"stabilize": False},
     )
     # fmt: on
 

@@ -1,6 +1,7 @@
 """Read presets: settings for one kind of material, in small TOML files that come with the package or are a user's own.
 
 summary = "Tapes at home"
+base = "vhs"              # a bundled preset, which this one overrides
 model = "lite-faithful"
 
 [image]                   # as of UpscaleOptions
@@ -33,7 +34,7 @@ from osediff_video.options.video import VideoOptions
 SHIPPED = Path(__file__).parent / "preset_files"
 TABLES: dict[str, type] = {"image": UpscaleOptions, "video": VideoOptions, "encoding": Encoding}
 SPECS = {table: {spec.name: spec for spec in specs_of(kind)} for table, kind in TABLES.items()}
-OUTSIDE_TABLES = ("summary", "model")
+OUTSIDE_TABLES = ("summary", "model", "base")
 
 
 @dataclass(frozen=True)
@@ -46,7 +47,7 @@ class Preset:
     image: settings for each image.
     video: input and temporal settings.
     encoding: settings of the encoder.
-    given: what the file itself says, by the names of those settings; everything else is a default.
+    given: what the file and its base say, by the names of those settings; everything else is a default.
     """
 
     name: str
@@ -97,7 +98,12 @@ def read_preset(name: str | Path) -> Preset:
         values = parse_toml(text)
     except ValueError as error:
         raise PresetError(f"{path}: not readable as TOML: {error}{explain_pasted_character(text, error)}") from error
-    preset, given = Preset(str(name)), dict[str, Any]()
+    preset = Preset(str(name))
+    given: dict[str, Any] = {}
+    bundled = path.stem if path.parent == SHIPPED else None
+    if "base" in values:
+        bundled = values.pop("base")
+        values = add_base(values, bundled, path)
     for key, value in migrate_preset(values).items():
         if key in OUTSIDE_TABLES:
             if not isinstance(value, str):
@@ -116,10 +122,20 @@ def read_preset(name: str | Path) -> Preset:
             except (ValueError, OverflowError) as error:
                 raise PresetError(f"{path}: [{key}]: {error}") from error
             given |= settings
-    if path.parent == SHIPPED:
-        preset = replace(preset, video=replace(preset.video, from_preset=path.stem))
+    preset = replace(preset, video=replace(preset.video, from_preset=bundled))
     model = {"model": preset.model} if "model" in values else {}
     return replace(preset, given=model | given)
+
+
+def add_base(values: dict[str, Any], base: object, path: Path) -> dict[str, Any]:
+    """Return the TOML values of a file on top of those of a bundled preset. Raises PresetError."""
+    if base not in preset_names():
+        raise PresetError(f"{path}: base must be one of {', '.join(preset_names())}, got {base!r:.60}")
+    inherited = parse_toml(read_text(SHIPPED / f"{base}.toml"))
+    tables = {key: table for key, table in values.items() if key in TABLES and isinstance(table, dict)}
+    if "scale" in tables.get("image", {}):
+        inherited["video"].pop("auto_size", None)
+    return inherited | values | {key: inherited.get(key, {}) | table for key, table in tables.items()}
 
 
 def explain_pasted_character(text: str, error: ValueError) -> str:

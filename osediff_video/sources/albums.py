@@ -1,6 +1,6 @@
 """Tell a folder of unrelated photographs from a folder of video frames."""
 
-from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 
 import numpy as np
@@ -23,17 +23,16 @@ def is_album(folder: str | Path) -> bool:
     folder: a few pairs of neighbouring images in it are compared.
     """
     paths = sorted(filter(is_visible_image, Path(folder).iterdir()), key=natural_order)
-    starts = range(0, len(paths) - 1, max(1, len(paths) // PAIRS))
-    unrelated = sum(are_unrelated(paths[start : start + 2]) for start in starts)
-    return 2 * unrelated > len(starts)
+    unrelated = []
+    for start in range(0, len(paths) - 1, max(1, len(paths) // PAIRS)):
+        with suppress(Exception):  # decoders of malformed files raise anything; the job names the file
+            unrelated.append(are_unrelated(paths[start], paths[start + 1]))
+    return 2 * sum(unrelated) > len(unrelated)
 
 
-def are_unrelated(pair: Sequence[Path]) -> bool:
-    try:
-        first_size, first = read_thumbnail(pair[0])
-        second_size, second = read_thumbnail(pair[1])
-    except Exception:  # decoders of malformed files raise anything; the job names the file
-        return False
+def are_unrelated(one: Path, other: Path) -> bool:
+    first_size, first = read_thumbnail(one)
+    second_size, second = read_thumbnail(other)
     if first_size != second_size:
         return True
     if np.abs(first - second).mean() <= MOST_DIFFERENCE:

@@ -32,7 +32,7 @@ def choose_window(
         left, top, wide, high = parse_crop(crop)
         margins = Crop(left, top, info.width - left - wide, info.height - top - high)
         if min(margins.right, margins.bottom) < 0:
-            raise MediaError(f"{info.path}: is {info.width}x{info.height}; the crop {crop} reaches beyond it")
+            raise MediaError(f"{info.path}: the crop {crop} reaches beyond the frame of {info.width}x{info.height}")
     elif info.path == PIPE:
         raise MediaError("--crop auto has to look through a file first; for a pipe, give the part as WxH+X+Y")
     elif detected and detected.window is None:

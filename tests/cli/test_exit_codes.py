@@ -104,7 +104,7 @@ def test_exit_code(complete, verified, allow_damaged, strict, whole, cut_short, 
 
 
 def test_strict_refuses_what_would_be_lost_before_any_work(whole, tmp_path):
-    assert "may be lost" in run("upscale", whole, "-o", tmp_path / "a.gif", "--scale", 1, "--strict", code=1)
+    assert "may be lost" in run("upscale", whole, "-o", tmp_path / "a.webm", "--scale", 1, "--strict", code=1)
     assert not list(tmp_path.glob("a.*"))
 
 

@@ -82,7 +82,7 @@ SHARED = {
     "--pix-fmt": Row(["--pix-fmt", "yuv444p"], {f"{ENCODING}.pix_fmt": "yuv444p"}),
     "--encoder-option": Row(["--encoder-option", "g=2"], {f"{ENCODING}.options": {"g": "2"}}),
     "--overwrite": Row(["--overwrite"], {"run.overwrite": True}),
-    "--output": Row(["--output", "OTHER.mkv"], {"run.target": Path("OTHER.mkv")}),
+    "--output": Row(["--output", "OTHER.mkv"], {"run.target": Path("OTHER.mkv"), "run.keeps_private": False}),
     "--restart": Row(["--restart"], {"run.restart": True}),
     "--at": Row(["--at", "0.5"], {"run.at_s": Fraction(1, 2)}),
     "--seconds": Row(["--seconds", "2.5"], {"run.seconds": Fraction(5, 2)}),

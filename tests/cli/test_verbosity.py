@@ -50,11 +50,9 @@ def test_details_are_printed_on_request(tape, words):
 
 def test_a_loss_is_always_printed(tmp_path):
     source = write_video(tmp_path / "in.mp4", [0, 512], sound_from=Fraction(0))
-    lossy = run("upscale", source, "--model", "none", "-o", tmp_path / "out.gif")
+    lossy = run("upscale", source, "--model", "none", "-o", tmp_path / "out.webm")
     [line] = [line for line in lossy.splitlines() if "audio" in line]
-    assert all(word in line for word in ("left out", "aac", "GIF", ".mkv")), (
-        line
-    )  # what is lost, why, and what keeps it
+    assert all(word in line for word in ("aac", "webm", ".mkv")), line  # what is lost, why, and what keeps it
     assert "audio" not in run("upscale", source, "--model", "none", "-o", tmp_path / "out.mkv")
 
 

@@ -13,11 +13,11 @@ from PIL import Image
 
 import osediff_video
 from cli.main import cli
-from cli.web_ui.actions import Actions, controls_from
+from cli.web_ui.actions import Actions
+from cli.web_ui.controls import controls_from
 from cli.web_ui.folders import Folders
 from cli.web_ui.form import control_name, offered_options
 from cli.web_ui.planning import Planner as WebPlanner
-from cli.web_ui.wording import reworded
 from image_core.bundle import write_config
 from image_core.device.memory import Planner
 from image_core.kinds import KINDS
@@ -25,6 +25,7 @@ from image_core.models.catalogue import resolve_tier
 from image_core.upscalers.interface import Prediction, Upscaler
 from osediff_video import CheckpointError, OseDiffError, Runner, Task, UpscaleOptions, VideoOptions, option_specs
 from osediff_video.images.png import with_chunks
+from osediff_video.options.control_wording import name_controls
 from osediff_video.options.model_labels import label_model
 from osediff_video.planning.resolve import resolve_job
 from tests.osediff_video.media.test_rotation_tag import write_rotated
@@ -182,7 +183,7 @@ def check_web_ui(model, settings, refusal, notes):
         elif name in chosen.lacks:
             shown = look().disabled[control_name(name)]
             labelled = (refusal or notes[0]).replace(chosen.name, label_model(chosen.name), 1)
-            assert shown.removeprefix("Not available: ").rstrip(".") in reworded(labelled)
+            assert shown.removeprefix("Not available: ").rstrip(".") in name_controls(labelled)
         else:
             assert judge(lambda _, look=look: look())[0] == refusal
 

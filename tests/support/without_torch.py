@@ -18,7 +18,7 @@ from safetensors.numpy import save_file
 
 from cli.main import cli
 from cli.web_ui import routes  # noqa: F401
-from cli.web_ui.actions import Controls
+from cli.web_ui.controls import Controls
 from cli.web_ui.facts import setup_facts
 from cli.web_ui.folders import make_folders
 from cli.web_ui.models import Models

@@ -17,10 +17,12 @@ from cli.main import cli
 from cli.model_options import image_options
 from cli.units import clock
 from cli.video_options import encoding, video_options
-from cli.web_ui.actions import Actions, Controls, controls_from
+from cli.web_ui.actions import Actions
 from cli.web_ui.browsing import open_path
-from cli.web_ui.facts import estimate_of, settings_of
+from cli.web_ui.controls import Controls, controls_from
+from cli.web_ui.facts import estimate_of
 from cli.web_ui.folders import make_folders
+from cli.web_ui.presets import settings_of
 from cli.web_ui.queue import Queue
 from cli.web_ui.request import Request, from_json
 from cli.web_ui.serve import address_of, listening, queue_folder

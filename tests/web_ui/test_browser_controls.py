@@ -67,7 +67,7 @@ def test_rare_settings_are_folded_and_tell_when_they_are_set(page):
     assert set(page.locator("#settings label:visible").all_text_contents()) == common and "Exact colours" not in common
     control(page, "Codec").select_option("x265")
     control(page, "Preset").select_option("film-scan")
-    for words in ("--preset-file film-scan", "--scale 2", "--codec x265"):
+    for words in ("--preset-file film-scan", "--codec x265"):
         command_has(page, words)
     planned = page.get_by_role("region", name="Restoration").locator(".automatic").count()
     assert button(page, "More restoration settings").inner_text() == f"More ({3 + planned} in use)"
@@ -89,7 +89,7 @@ def test_a_control_that_does_not_apply_is_disabled_with_the_reason(page, films):
     assert offered.all_text_contents() == ["cleaner.pth"]
     control(page, "Sharpening").fill("0.4")
     control(page, "Model").select_option(label="mine.pth")
-    reason = "Not available: mine.pth has no control Sharpening."
+    reason = "Not available: mine.pth has no control “Sharpening”."
     shown_in(page.locator(".reason:visible"), reason, LONG_MS)  # before a file is open
     open_source(page, "clip.mp4")
     assert control(page, "Sharpening").is_disabled() and button(page, "Auto noise removal").is_disabled()
@@ -139,7 +139,7 @@ def test_a_new_option_field_gets_a_control(chromium, films, tmp_path, monkeypatc
         start(page)
         page.locator("#queue li").wait_for()
         (stored,) = tmp_path.rglob("000001.json")
-        assert '"glitter": "2.5", "mood": "wild", "mirror": false' in stored.read_text()
+        assert '"glitter": "2.5", "mirror": false, "mood": "wild"' in stored.read_text()
         button(page, "Cancel clip.mp4").click()
         unfold(page, "restoration")
         control(page, "Flicker reduction").fill("0")

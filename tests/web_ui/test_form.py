@@ -1,22 +1,23 @@
-"""The controls follow from the option fields, and so do the checks of a request and the hint after an error."""
+"""The controls follow from the option fields, and so do the checks of a request and the wording of an error."""
 
 import json
-import os
 import sys
 from pathlib import Path
 
 import pytest
 from PIL import Image
 
-from cli.web_ui.actions import Actions, controls_from
+from cli.web_ui.actions import Actions
+from cli.web_ui.controls import controls_from
 from cli.web_ui.entries import Entry, read_entry, write_entry
-from cli.web_ui.facts import settings_of, setup_facts, shortened
+from cli.web_ui.facts import setup_facts, shortened
 from cli.web_ui.folders import make_folders
 from cli.web_ui.form import control_name, form
+from cli.web_ui.presets import settings_of
 from cli.web_ui.queue import Queue
 from cli.web_ui.request import Request
-from cli.web_ui.wording import add_hint, reworded
 from osediff_video import OseDiffError, option_specs, preset_names, read_preset
+from osediff_video.options.control_wording import name_controls
 from tests.support.media_files import write_video
 from tests.support.web_ui_plans import describe_plan
 
@@ -56,61 +57,76 @@ def test_the_controls_can_hold_a_preset_unchanged(actions, name):
 @pytest.mark.parametrize(
     ("values", "said"),
     [
-        ({"options.color_fix": "pink"}, 'color_fix is "Colour correction"'),
-        ({"options.keep_tones": 3}, 'keep_tones is "Exact colours"'),
-        ({"options.bitrate": "5"}, 'bitrate is "Bitrate"'),
-        ({"options.aspect": "0"}, 'aspect is "Aspect ratio"'),
-        ({"denoise": "2"}, 'denoise is "Noise removal"'),
-        ({"crf": "fine"}, 'crf is "Quality (CRF)"'),
-        ({"steadiness": "1"}, 'is "Flicker reduction"'),
-        ({"crop": "10x"}, 'crop is "Crop"'),
-        ({"crop": "64x16+0+0"}, "in.mp4: is 24x16"),
-        ({"size": "4k"}, '--size is "Resolution"'),
+        ({"options.color_fix": "pink"}, "Colour correction must"),
+        ({"options.keep_tones": 3}, "Exact colours must"),
+        ({"options.bitrate": "5"}, "Bitrate "),
+        ({"options.aspect": "0"}, "Aspect ratio must"),
+        ({"denoise": "2"}, "Noise removal must"),
+        ({"crf": "fine"}, "Quality (CRF) must"),
+        ({"steadiness": "1"}, "Flicker reduction must"),
+        ({"crop": "10x"}, "Crop must"),
+        ({"crop": "64x16+0+0"}, "in.mp4: the crop 64x16+0+0 reaches beyond the frame of 24x16"),
+        ({"size": "4k"}, "“Resolution"),
         ({"options.pix_fmt": "pink"}, "pink"),
         ({"options.shots": "shots.toml"}, "the web UI has no option 'shots'"),
         ({"options.uncertainty": "maps"}, "the web UI has no option 'uncertainty'"),
         ({"options.prefilter": "../other.pth"}, "the web UI has no option 'prefilter'"),
     ],
 )
-def test_the_error_of_a_wrong_value_is_unchanged_and_followed_by_its_control(actions, values, said):
+def test_the_error_of_a_wrong_value_names_its_control(actions, values, said):
     with pytest.raises(OseDiffError) as caught:
         actions.add("in.mp4", controls_from(values))
     message = shortened(str(caught.value), actions.folders)
-    assert message.startswith(str(caught.value).removeprefix(f"{actions.folders.roots[0]}{os.sep}"))
     assert said in message and "\n" not in message and str(actions.folders.output) not in message
 
 
-def test_help_names_controls_and_leaves_other_words_alone():
-    assert reworded("use --codec x265 or --pix-fmt yuv420p") == 'use Codec "HEVC (H.265)" or Colour depth "8-bit"'
+def test_messages_name_controls_and_leave_other_words_alone():
     assert (
-        reworded("a smaller --scale or --size, or --tile 512")
-        == "a smaller Resolution, or the command line's --tile 512"
+        name_controls("use --codec x265 or --pix-fmt yuv420p") == "use “Codec: HEVC (H.265)” or “Colour depth: 8-bit”"
     )
-    for kept in ("run uv pip install --python python3 .", "my--crop.mp4: no such file", "a --size.mp4: is damaged"):
-        assert reworded(kept) == kept
-        assert add_hint(kept) == kept
+    assert (
+        name_controls("a smaller --scale or --size, or --tile 512")
+        == "a smaller “Resolution”, or the command line's --tile 512"
+    )
+    for kept in (
+        "run uv pip install --python python3 .",
+        "my--crop.mp4: no such file",
+        "a --size.mp4: is damaged",
+        "a --crop b.mp4",
+    ):
+        assert name_controls(kept) == kept
 
 
-def test_the_hint_names_each_control_once_and_no_option_without_one():
-    message = "use --codec x265, --codec av1 or --tile 512, and run the same command again"
-    assert add_hint(message) == f'{message} (Here, --codec is "Codec".)'
-
-
-def test_the_flag_of_every_control_gets_a_hint():
+def test_the_flag_of_every_control_becomes_its_label():
+    labels = {control.label for control in form().values()} | {"From", "To"}
     for spec in (spec for spec in option_specs() if spec.web):
-        message = f"try {spec.flag}"
-        assert add_hint(message).startswith(f"{message} (Here, {spec.flag} is ")
+        assert name_controls(spec.flag).strip("“”") in labels
 
 
 def test_what_the_codec_or_the_source_lacks_is_disabled_and_left_out(actions):
     facts = describe_plan(
         actions, "in.mp4", controls_from({"codec": "ffv1", "container": ".mkv", "crf": "20", "size": "x2"})
     )
-    options = "bitrate", "preset", "keep_rotation", "detail_every", "fidelity", "face_strength", "force_color"
+    options = (
+        "bitrate",
+        "preset",
+        "keep_rotation",
+        "detail_every",
+        "fidelity",
+        "face_strength",
+        "force_color",
+        "max_zoom",
+    )
     assert facts["disabled"].keys() == {"crf", *(f"options.{name}" for name in options)}
     assert "--crf" not in facts["command"] and not facts["warnings"] and facts["model"] == "lite-x2"
     disabled = actions.check(controls_from({"model": "lite", "strength": 0}))["disabled"]
-    assert disabled.keys() == {"options.adaptive", "options.fidelity", "options.face_strength", "options.force_color"}
+    assert disabled.keys() == {
+        "options.adaptive",
+        "options.fidelity",
+        "options.face_strength",
+        "options.force_color",
+        "options.max_zoom",
+    }
     Image.new("RGB", (24, 16)).save(actions.folders.output / "in.gif", append_images=[Image.new("RGB", (24, 16), 99)])
     assert describe_plan(actions, "in.gif", controls_from({}))["disabled"].keys() >= {"deinterlace", "codec", "crf"}
 

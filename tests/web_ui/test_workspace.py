@@ -9,9 +9,10 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from cli.web_ui.actions import Actions, Controls, controls_from
+from cli.web_ui.actions import Actions
 from cli.web_ui.browsing import describe_folder, open_path
-from cli.web_ui.facts import describe_presets, settings_of
+from cli.web_ui.controls import Controls, controls_from
+from cli.web_ui.facts import describe_presets
 from cli.web_ui.folders import make_folders
 from cli.web_ui.form import form
 from cli.web_ui.queue import Queue
@@ -46,9 +47,12 @@ def test_a_folder_opens_as_its_videos_or_as_an_image_sequence(actions, root, tmp
         open_path(actions.folders, "tapes")
     Image.new("RGB", (24, 16)).save(folder / "cover.png")
     assert open_path(actions.folders, "tapes")["label"] == "cover.png"
-    os.link(folder / "cover.png", folder / "cover2.png")
+    copies = [folder / f"cover{number}.png" for number in range(3)]
+    for copy in copies:
+        os.link(folder / "cover.png", copy)
     assert open_path(actions.folders, "tapes")["source"] == str(folder)
-    (folder / "cover2.png").unlink()
+    for copy in copies:
+        copy.unlink()
     for name in ("b.dv", "a.AVI", ".hidden.mp4", "notes.txt", "../../outside/other.mp4"):
         (folder / name).touch()
     (folder / "other.mp4").symlink_to(tmp_path / "outside" / "other.mp4")
@@ -78,17 +82,20 @@ def test_sources_of_one_name_get_their_own_results_in_the_chosen_folder(actions,
 @pytest.mark.parametrize("size", ["auto", "x1.5"])
 def test_a_saved_preset_gives_the_same_job_here_and_on_the_command_line(actions, tmp_path, size):
     own = {"preset": "vhs", "size": size, "denoise": "0.4", "steadiness": 0, "options.interpolate": "59.94"}
-    controls, name = controls_from(settings_of(read_preset("vhs")) | own), "Zoë's & ${mine} 📼"
-    wanted, saved = actions.request("", controls), actions.save_preset(name, controls)["presets"][-1]
-    file = read_preset(tmp_path / "config" / "presets" / f"{name}.toml")
-    assert (file.model, file.encoding, saved["label"]) == (wanted.model, wanted.encoding(), name)
-    assert file.video == replace(wanted.video_options(), from_preset=None) and file.image.denoise == 0.4
-    again = actions.request("", controls_from(saved["settings"] | {"preset": saved["name"]}))
-    unused = {"scale": None, "temporal_strength": None}
-    assert again.values() | unused == wanted.values() | unused and (again.size, again.preset) == (size, "none")
+    name = "Zoë's & ${mine} 📼"
+    wanted = actions.resolve("", controls_from(own))
+    saved = actions.save_preset(name, controls_from(own))["presets"][-1]
+    path = tmp_path / "config" / "presets" / f"{name}.toml"
+    file = read_preset(path)
+    assert (file.encoding, file.image, saved["label"]) == (wanted.encoding(), wanted.image_options(), name)
+    assert file.video.effective_size == wanted.video_options().size
+    assert replace(file.video, auto_size=False) == replace(wanted.video_options(), size=None)
+    assert "deblur" not in path.read_text(encoding="utf-8")
+    again = actions.resolve("", controls_from({"preset": saved["name"]}))
+    assert again.values() == wanted.values() and (again.size, again.preset) == (size, "vhs")
     with pytest.raises(OseDiffError, match="exists"):
         actions.save_preset(name, Controls())
-    assert actions.save_preset(name, Controls(), overwrite=True)["presets"][-1]["settings"]["denoise"] == "auto"
+    assert actions.save_preset(name, Controls(), overwrite=True)["presets"][-1]["sets"] == []
 
 
 def test_a_preset_for_an_automatic_model_drops_the_fidelity(actions, tmp_path):

@@ -21,21 +21,23 @@ const { files, getSettings } = workspace;
 let file = workspace.savedFile, plan = null, result = null, busy = false, inspections = 0, shownKey = null, finished = null, step = '';
 let drawing = false, general = null;  // the crop is being drawn; what the server says of the settings while no file is open
 let planning = false, playback = null;  // the plan is of earlier settings; the source as a video, while it is played
-let isHint = false;  // the form is being changed by a hint
 let lacksOutput = false;
 
 const controlsOf = (one) => ({
   ...getSettings(one), folder: workspace.getOutput(), name: one.name ?? '', only_stretch: Boolean(one.trim), start: one.start, end: one.end,
 });
-const requestOf = (one) => ({ source: one.source, controls: controlsOf(one), fixed: getSettings(one).fixed, client });
+const requestOf = (one) => ({ source: one.source, controls: controlsOf(one), client });
+/** The time of the live frame: where a video was last seen, or else the start of the selection. */
+const timeOf = (one) => one.seenAt ?? one.start ?? 0;
 /** A preview of another part or shape of the frame gives way to the source, on which the crop is drawn. */
 const framingOf = () => JSON.stringify([getSettings(file).crop, getSettings(file)['options.aspect']]);
+const sorted = (values) => Object.entries(values).sort();
 /** Everything that a preview and its estimate depend on. A comparison of models does not depend on the chosen one. */
-const keyOf = (one, compared) => JSON.stringify([{ ...getSettings(one), ...compared && { model: '' } }, one.trim ? [one.start, one.end] : null]);
+const keyOf = (one, compared) => JSON.stringify([sorted({ ...getSettings(one), ...compared && { model: '' } }), one.trim ? [one.start, one.end] : null]);
 /** Everything that the live frame depends on; it is not encoded. */
 function markFrame(one) {
-  const values = Object.entries(getSettings(one)).filter(([name]) => settings.controls[name]?.group !== 'Output');
-  return { source: one.source, start: one.start, framing: framingOf(), key: JSON.stringify(values) };
+  const values = sorted(getSettings(one)).filter(([name]) => settings.controls[name]?.group !== 'Output');
+  return { source: one.source, start: one.start, at: timeOf(one), framing: framingOf(), key: JSON.stringify(values) };
 }
 
 function complain(text) { say('notice', [$('notice').textContent, text].filter(Boolean).join('\n')); }
@@ -44,8 +46,8 @@ function render() {
   workspace.save(file);
   const stale = Boolean(file?.preview) && file.preview.key !== keyOf(file, file.preview.compared);
   const valid = plan && !plan.refused;
+  settings.show(getSettings(file), plan ?? general);
   models.showChosen(Boolean(valid) && !busy, planning ? undefined : plan?.model);
-  settings.show(plan ?? general, planning);
   $('analyzing').hidden = !file || Boolean(plan);
   Object.assign($('crop-draw'), { disabled: !plan?.frame, ariaPressed: drawing });
   timeline.show(file, result ? null : plan?.timeline);
@@ -88,7 +90,9 @@ function renderViewer(staleClip) {
   $('live-box').hidden = Boolean(asked);
   Object.assign($('play-source'), { hidden: !plan?.frame || Boolean(result), disabled: busy, textContent: playback ? 'Close player' : 'Play source' });
   crop.show(shown ? null : planning ? { ...plan, crop: null } : plan, drawing);
-  live.updateFrame(plan && !(plan.refused || asked || drawing || busy) ? requestOf(file) : null, marks, planning);
+  live.updateFrame(plan && !(plan.refused || asked || drawing || busy) ? { ...requestOf(file), at: marks.at } : null, marks, planning);
+  viewer.markChosen(settings.getValue('model'));
+  $('comparison-close').hidden = !shown?.compared;
 }
 
 /** Return a preview for the viewer, if it is of the selected time and part of the frame. discard: called if its files are gone. */
@@ -99,21 +103,31 @@ function fitPreview(made, discard) {
 
 function sourceOf(one) {
   if (!one) return null;
-  const begins = one.start ?? 0;
+  const begins = timeOf(one);
   return { after: timeline.pictureOf(one.source, begins) + '&large', begins, size: plan?.display_size };
 }
 
 function select(one) {
-  if (one !== file) { [plan, drawing] = [null, false]; viewer.setZoom(0); }
-  if (getSettings(one) !== getSettings(file)) settings.write(getSettings(one));
+  if (one !== file) {
+    [plan, drawing] = [null, false];
+    viewer.setZoom(0);
+    settings.forget();
+  }
   [file, result] = [one, null];
   settings.controls.name.write(file?.name ?? '');
   return inspect();
 }
 
-function storeSettings() {
-  if (file) file.name = settings.controls.name.read();
-  workspace.storeSettings(file, isHint);
+/** Store a change of the form. The arguments are as in `settings.start`. */
+function changeSetting(name, value, isException) {
+  if (name === 'name') {
+    if (file) file.name = value;
+  } else {
+    if (file && !result && viewer.isVideo()) file.seenAt = viewer.position();
+    if (name !== 'crop') drawing = false;  // so that the live preview shows the change
+    workspace.setValue(file, name, value, isException);
+  }
+  inspect();
 }
 
 /** Plan the current file with the current settings; only the latest answer counts. changed: the user has changed them. */
@@ -121,9 +135,14 @@ async function inspect(changed = true) {
   const turn = ++inspections;
   if (changed) { [planning, playback] = [true, null]; say('answer'); }
   render();
-  const asked = file ? api('plan', requestOf(file)) : api('settings', { controls: settings.read() });
-  const answer = await asked.catch((error) => ({ ...plan, refused: error.message }));
+  const resolve = () => api('settings', { controls: getSettings(file) }).catch((error) => ({ refused: error.message }));
+  const take = (answer) => { if (turn === inspections && answer.values) settings.setResolved(answer); };
+  if (file && !plan) take(await resolve());  // the first plan takes seconds
+  if (turn === inspections) render(); else return;
+  const refuse = async (error) => ({ ...plan, ...await resolve(), refused: error.message });
+  const answer = await (file ? api('plan', requestOf(file)).catch(refuse) : resolve());
   if (turn !== inspections) return;
+  take(answer);
   if (answer.refused || (plan ?? general)?.refused) say('answer', answer.refused);
   if (plan?.refused && !answer.refused) fileList.forget(new Set(files.map((one) => one.source)));  // as when a drive is back
   [plan, general, planning] = file ? [answer, null, false] : [null, answer, false];
@@ -144,6 +163,7 @@ async function openNamed(path) {
 
 /** Run something slow behind a progress bar over the picture. */
 async function work(text, task, stoppable = false) {
+  const focused = document.activeElement;
   say('notice');
   busy = true;
   $('busy').hidden = false;
@@ -158,6 +178,7 @@ async function work(text, task, stoppable = false) {
   $('busy').hidden = true;
   showElapsed('busy-time', false);
   render();
+  if ([document.body, $('stop')].includes(document.activeElement)) focused.focus({ preventScroll: true });  // it was disabled meanwhile
 }
 
 /** Play the file itself, or else a converted excerpt. */
@@ -230,10 +251,12 @@ async function compare(number) {
     const at = Number($('excerpt-at').value), current = result;
     $('excerpt-time').value = clock(at);
     const made = await api(`queue/${number}/excerpt`, { at });
-    if (result === current) showResult({ ...job, ...made, offset: 0, speed: 1, window: null, begins: job.begins + at / job.slowdown, excerpt: true, failed: unplayable });
+    if (result === current) showResult({ ...job, ...made, speed: 1, window: null, begins: job.begins + at / job.slowdown, excerpt: true, failed: unplayable });
   });
   Object.assign($('excerpt-at'), { max: Math.max(0, job.duration - 1), value: 0, onchange: excerpt });
-  showResult({ ...job, speed: 1 / job.slowdown, failed: job.video ? excerpt : unplayable });
+  $('excerpt-reason').textContent = job.is_stabilized ? 'The source is steadied as the result is.' : 'This browser cannot play the file or its source.';
+  if (job.is_stabilized) await excerpt();
+  else showResult({ ...job, speed: 1 / job.slowdown, failed: job.video ? excerpt : unplayable });
 }
 
 /** Plan again when a missing output folder is back. */
@@ -248,6 +271,7 @@ async function poll() {
   try {
     const status = await api('status?client=' + client), done = status.jobs.filter((job) => job.state === 'done');
     queue.show(status.jobs);
+    Object.assign($('report'), { hidden: !status.report, href: status.report ?? '' });
     models.showProgress(status.downloads);
     if (status.preview && busy) {
       $('busy-text').textContent = step + status.preview.text;
@@ -285,10 +309,14 @@ $('path').placeholder = `or enter a file or folder in ${setup.folder}`;
 $('known-files').append(...setup.files.map((name) => new Option(name)));
 $('limit').textContent = setup.limit;
 say('notice', setup.preset_errors.join('\n'));
-workspace.start(setup, () => { storeSettings(); inspect(); });
-settings.write(getSettings(file));
+settings.start(setup, changeSetting);
+workspace.start(setup);
+settings.show(getSettings(file), null);
 for (const part of settings.controls.crop.parts) Object.assign(part, { oninput: () => crop.showTyped(), onchange: () => { result = null; } });
-presets.start(setup);
+presets.start(setup, () => workspace.getPresetSettings(file), (name) => {
+  workspace.adoptPreset(file, name);
+  inspect();
+});
 await models.start(setup, compareModels, render);
 let first = true;  // of several files that are dropped together, the first is shown
 uploads.start(setup, {
@@ -302,11 +330,12 @@ summary.onHint((name, value) => {
     open(source, true, true).catch((error) => complain(error.message));
     return;
   }
-  isHint = true;
-  settings.set(name, value);
-  isHint = false;
+  settings.set(name, value, true);
 });
-timeline.onPick(inspect);
+timeline.onPick(() => {
+  file.seenAt = undefined;
+  inspect();
+});
 queue.onCompare(compare);
 live.onChange(render);
 crop.onAdjust(() => { drawing = true; render(); });  // or the live frame would replace the source under the pointer
@@ -324,17 +353,30 @@ $('output-change').onclick = () => folders.choose({
     inspect();
   },
 });
-$('close-all').onclick = () => { files.length = 0; select(undefined); };
-$('own-settings').onchange = (event) => {
-  workspace.detach(file, event.target.checked);
-  settings.write(getSettings(file));
+$('close-all').onclick = () => {
+  files.length = 0;
+  for (const id of ['notice', 'start-error']) say(id);
+  select(undefined);
+};
+$('own-settings').onchange = ({ target }) => {
+  const loses = !target.checked && workspace.hasOwnValues(file);
+  if (loses && !confirm(`Discard the own settings of ${file.label}?`)) {
+    target.checked = true;
+    return;
+  }
+  workspace.detach(file, target.checked);
+  if (loses) settings.forget();
   inspect();
 };
 $('reset').onclick = () => {
-  if (file) file.hinted = undefined;
-  settings.write(settings.listDefaults());
-  storeSettings();
+  workspace.reset(file);
+  settings.forget();
   inspect();
+};
+$('comparison-close').onclick = () => {
+  file.preview = null;
+  render();
+  $('preview').focus();
 };
 $('restore').onclick = () => start.restore(files, requestOf, renderPlan);
 $('play-source').onclick = playSource;

@@ -66,7 +66,7 @@ function adjust(next) {
 function commit() {
   if (!adjusting) return;
   adjusting = false;
-  settings.set('crop', settings.controls.crop.read());
+  settings.set('crop', settings.controls.crop.read(), true);
 }
 
 canvas.addEventListener('pointerdown', (down) => {

@@ -30,7 +30,7 @@ export function start(reveal) {
     const isMissing = MAIN.includes(name) && model && model.state !== 'installed';
     if (name !== MORE && !isMissing) return;
     event.stopImmediatePropagation();  // neither is a choice that the settings may take
-    select.value = settings.read().model;
+    select.value = settings.getValue('model');
     if (isMissing) {
       reveal(name);
       return;
@@ -49,7 +49,7 @@ export function start(reveal) {
 /** runs: the model that the plan takes, if there is a plan. activities: what is being downloaded, by name. */
 export function show(listed, runs, activities) {
   models = listed;
-  chosen = settings.read().model;
+  chosen = settings.getValue('model');
   fillList();
   addPrefilters();
   about.replaceChildren(...describeChosen(runs));

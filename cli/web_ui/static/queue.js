@@ -14,9 +14,10 @@ export const isUnfinished = (key) => unfinished.has(key);
 
 export function show(jobs) {
   unfinished = new Set(jobs.filter((job) => OPEN.includes(job.state)).map((job) => job.key));
-  const report = jobs.findLast((job) => job.report)?.report;
-  Object.assign($('report'), { hidden: !report, href: report ?? '' });
   showCounts(jobs);
+  const isWorking = jobs.some((job) => ['waiting', 'running'].includes(job.state));
+  $('pause-all').hidden = !isWorking;
+  $('resume-all').hidden = isWorking || !jobs.some((job) => job.state === 'paused');
   $('cancel-waiting').hidden = jobs.filter((job) => job.state === 'waiting').length < 2;
   $('clear-done').hidden = jobs.filter((job) => job.state === 'done').length < 2;
   const numbers = new Set(jobs.map((job) => job.number));
@@ -72,21 +73,23 @@ function fill(row, job) {
   }
 }
 
-async function removeAll(route) {
+async function actOnAll(route) {
   say('queue-error');
   try { show((await api(route, {})).jobs); } catch (error) { say('queue-error', error.message); }
 }
 
 $('cancel-waiting').onclick = () => {
-  if (confirm('Cancel all waiting jobs and discard their finished frames?')) removeAll('queue/cancel');
+  if (confirm('Cancel all waiting jobs and discard their finished frames?')) actOnAll('queue/cancel');
 };
-$('clear-done').onclick = () => removeAll('queue/clear');
+$('pause-all').onclick = () => actOnAll('queue/pause');
+$('resume-all').onclick = () => actOnAll('queue/resume');
+$('clear-done').onclick = () => actOnAll('queue/clear');
 
 async function act(job, button, log) {
   const action = button.value;
   if (action === 'log') { button.ariaExpanded = log.hidden; log.hidden = !log.hidden; return; }
   if (action === 'remove' && OPEN.includes(job.state) && !confirm(`Cancel ${job.name} and discard its finished frames?`)) return;
-  if (action === 'restart' && !confirm(`Discard the unfinished work on ${job.name} and start over?`)) return;
+  if (action === 'restart' && !confirm(`Discard the unfinished work on ${job.result_name} and start over?`)) return;
   say('queue-error');
   try {
     if (action === 'compare') await compare(job.number);

@@ -6,12 +6,20 @@ const form = $('settings'), groups = new Map();
 /** By name, as `build` returns them. */
 export const controls = {};
 let presets = {};
-let own = {};  // the user's values; `fixed` names those that override the plan even at their default
-let automatic = {};  // what the plan of the current file has set, which the form shows in their place
-let followed = [];  // the hints that the file's result has followed, which only a fixed value undoes
+let defaults = {};
+let given = {};  // the user's values for the current file
+let resolved = { values: {}, origins: {} };  // of every control, as the server last gave them
+let untouched = {};  // what a control showed before the user changed it
+const written = {};  // a control is written only when its value changes, since the user may be typing in it
+let changed = () => {};
 
-/** Build the form from what the server offers, and restore saved values. changed: called after every change. */
-export function start(setup, saved, changed) {
+/**
+ * Build the form from what the server offers.
+ * callback: called with the name of a control, its value (undefined if a change was undone), and whether only the current file gets it.
+ */
+export function start(setup, callback) {
+  changed = callback;
+  ({ defaults } = setup);
   for (const description of setup.controls) {
     const control = controls[description.name] = build(description), group = groupOf(control.group);
     (control.rare ? group.folded : group.common).append(control.row);
@@ -23,14 +31,8 @@ export function start(setup, saved, changed) {
   controls.model.field.after($('models-open'));
   controls.model.row.append($('model-about'));
   controls.crop.field.after($('crop-draw'));
-  write({ ...listDefaults(), ...saved });
   form.onsubmit = (event) => event.preventDefault();
-  form.onchange = (event) => {
-    const control = Object.values(controls).find((one) => one.row.contains(event.target));
-    if (control === controls.preset) choosePreset();
-    else if (control !== controls.name) take(control);
-    changed();
-  };
+  form.onchange = (event) => take(Object.values(controls).find((one) => one.row.contains(event.target)));
 }
 
 /** Fill the list of presets; the user's own have a heading. */
@@ -40,31 +42,21 @@ export function listPresets(list) {
   field.replaceChildren();
   for (const one of list) (one.saved ? group : field).append(new Option(one.label, one.name));
   if (group.children.length) field.append(group);
+  delete written.preset;
 }
 
-/** Make the value of a control the user's own. */
-function take({ name, read: readValue }) {
-  const fixed = name in automatic || followed.includes(name) ? [...new Set([...own.fixed, name])] : own.fixed;
-  own = { ...own, [name]: readValue(), fixed };
-  delete automatic[name];
+/** Make the value of a control the user's own, unless it is back at what it was. */
+function take({ name, read: readValue }, isException = false) {
+  const value = readValue();
+  if (name === 'preset') untouched = { preset: defaults.preset };
+  else if (!(name in given)) untouched[name] = getValue(name);
+  const isUndone = name in untouched && String(untouched[name]) === String(value) && !(isException && name in given);
+  written[name] = resolved.values[name] = value;
+  changed(name, isUndone ? undefined : value, isException);
 }
 
-/** Fill in what a preset sets, and undo the previous one. Any other choice of the user stays, and so does their model. */
-function choosePreset() {
-  const preset = controls.preset.read();
-  const before = (presets[own.preset] ?? presets.none).settings;
-  const { settings, sets, saved } = presets[preset];
-  const model = saved && own.model === 'auto' ? settings.model : own.model;  // the plan knows a bundled preset's
-  const isUntouched = (name) => String(own[name]) === String(before[name]);
-  const changes = Object.entries(settings).filter(([name]) => sets.includes(name) || isUntouched(name));
-  const fixed = saved ? sets : own.fixed.filter((name) => !sets.includes(name) && !presets[own.preset]?.sets.includes(name));
-  write({ ...own, ...Object.fromEntries(changes), preset, fixed, model });
-}
-
-/** Return the values with which the plan chooses everything. */
-export function listDefaults() {
-  return { container: '', image_format: '', ...presets.none.settings, preset: 'none', fixed: [] };
-}
+/** Return the user's values that choosing a preset takes back. Their model stays. */
+export const listReplaced = (preset) => (presets[preset]?.sets ?? []).filter((name) => name !== 'model');
 
 function groupOf(name) {
   if (!groups.has(name)) {
@@ -83,34 +75,37 @@ function unfold(name, open) {
   [folded.hidden, more.ariaExpanded] = [!open, open];
 }
 
-export const isFollowed = (name) => followed.includes(name);
+export const getValue = (name) => given[name] ?? resolved.values[name] ?? defaults[name];
 
-/** Return the user's values, without the file name, which belongs to one file. */
-export function read() { return own; }
-
-export function set(name, value) {
+/** Change a control as the user would. isException: for the current file alone. */
+export function set(name, value, isException = false) {
   controls[name].write(value);
-  controls[name].field.dispatchEvent(new Event('change', { bubbles: true }));
+  take(controls[name], isException);
 }
 
-export function write(values) {
-  own = { fixed: [], ...values };
-  automatic = {};
-  for (const [name, value] of Object.entries(own)) controls[name]?.write(value);
+/** Forget the values of another file, or of settings that were discarded, until the server has answered. */
+export function forget() {
+  untouched = {};
+  resolved = { values: {}, origins: {} };
 }
 
-/** Show the plan's choices. Other controls are left alone, since the user may be typing in one. */
-function showAutomatic(plan) {
-  const chosen = plan?.automatic ?? {};
-  for (const name of new Set([...Object.keys(automatic), ...Object.keys(chosen)])) {
-    if (chosen[name] !== automatic[name]) controls[name]?.write(chosen[name] ?? own[name]);
+/** answer: the server's, with `values` and `origins`; `followed` names the hints that the file's result has. */
+export function setResolved({ values, origins, followed = [] }) {
+  resolved = { values: { ...values }, origins };
+  for (const name of followed) delete untouched[name];  // only a value of the user undoes them
+}
+
+function showValues(plan) {
+  for (const name of Object.keys(defaults)) {
+    const value = getValue(name);
+    if (name in written && String(written[name]) === String(value)) continue;
+    controls[name].write(value);
+    written[name] = value;
   }
-  automatic = { ...chosen };
-  followed = plan?.followed ?? [];
-  const { preset, size } = plan?.controls ?? {};
-  nameAutomatic('preset', 'none', 'Auto', own.preset === 'none' && preset !== 'none' && presets[preset]?.label);
-  nameAutomatic('size', 'auto', 'Auto', own.size === 'auto' && size);
-  nameAutomatic('container', '', 'Auto', !own.container && plan?.controls?.container.slice(1).toUpperCase());
+  const { preset, size, container } = plan?.controls ?? {};
+  nameAutomatic('preset', 'none', 'Auto', getValue('preset') === 'none' && preset !== 'none' && presets[preset]?.label);
+  nameAutomatic('size', 'auto', 'Auto', getValue('size') === 'auto' && size);
+  nameAutomatic('container', '', 'Auto', !getValue('container') && container?.slice(1).toUpperCase());
 }
 
 /** Let the entry of a list that means "choose for me" say what was chosen. */
@@ -120,16 +115,19 @@ function nameAutomatic(name, value, label, choice) {
   if (option.textContent !== text) option.textContent = text;
 }
 
-/** plan: what the server says of the current file and settings, {is_image, restoration, crf, disabled, refused, automatic}, or null.
- * outdated: the settings have changed since. */
-export function show(plan, outdated) {
-  if (!outdated || !plan) showAutomatic(plan);
+/**
+ * values: the user's, for the current file.
+ * plan: what the server says of that file and those settings, {is_image, restoration, crf, disabled, refused}, or null.
+ */
+export function show(values, plan) {
+  given = values;
+  showValues(plan);
   const reasons = { ...!plan?.refused && plan?.disabled };  // after a refusal, any control may be the one to correct
   const found = { ...plan?.restoration, crf: plan?.crf ?? undefined };
   for (const control of Object.values(controls)) {
     control.row.hidden = control.media === (plan?.is_image ? 'video' : 'image');
     control.showAutomatic?.(found[control.name]);
-    control.row.classList.toggle('automatic', control.name in automatic);
+    control.row.classList.toggle('automatic', resolved.origins[control.name] === 'automatic' && !(control.name in given));
     for (const part of control.parts) part.disabled = control.name in reasons;
     if (control.name === 'strength' && plan?.max_strength) control.setMaximum(plan.max_strength);
     control.reason.textContent = reasons[control.name] ?? '';
@@ -143,10 +141,10 @@ export function show(plan, outdated) {
 function showGroup(name) {
   const { section, more } = groups.get(name);
   const shown = Object.values(controls).filter((one) => one.group === name && !one.row.hidden), rare = shown.filter((one) => one.rare);
-  const changed = rare.filter((one) => !one.field.disabled && String(one.read()) !== String(presets.none.settings[one.name]));
+  const used = rare.filter((one) => !one.field.disabled && (one.name in given || String(one.read()) !== String(defaults[one.name])));
   section.hidden = !shown.length;
   more.hidden = !rare.length;
-  more.textContent = changed.length ? `More (${changed.length} in use)` : 'More';
+  more.textContent = used.length ? `More (${used.length} in use)` : 'More';
   more.title = rare.map((one) => one.label).join(', ');
   for (const [number, one] of shown.entries()) {  // neighbours with the same reason show it once, below the last
     const next = shown[number + 1];

@@ -55,7 +55,11 @@ const parseTime = (text) => text.replace(',', '.').split(':').reduce((seconds, p
 for (const edge of ['start', 'end']) {
   $(edge).oninput = () => move(edge, Number($(edge).value));
   $(edge).onchange = () => picked();
-  $(edge + '-time').onchange = (event) => { move(edge, parseTime(event.target.value)); picked(); };
+  $(edge + '-time').onchange = (event) => {
+    const isEnd = edge === 'end' && !event.target.value.trim();
+    move(edge, isEnd ? duration : parseTime(event.target.value));
+    picked();
+  };
 }
 $('strip').onclick = (event) => {  // the selection keeps its length
   if (event.target.type === 'range') return;

@@ -67,12 +67,22 @@ function addPanes(media) {
     const picture = media.video ? { muted: true, playsInline: true, preload: 'auto', ariaLabel: made.model } : { alt: made.model };
     if (number) pane.append(Object.assign(element(media.video ? 'video' : 'img'), picture, { src: made.after, onerror: fail }), element('canvas'));
     const caption = Object.assign(element('div'), { className: 'caption' });
-    const use = Object.assign(element('button', 'Use'), { type: 'button', ariaLabel: 'Use ' + made.model, onclick: () => media.use(made.value) });
+    const use = Object.assign(element('button', 'Use'), { type: 'button', value: made.value, ariaLabel: 'Use ' + made.model, onclick: () => media.use(made.value) });
     caption.append(element('strong', made.model), element('span', made.estimate), use);
     caption.title = `${made.model}: ${made.estimate}`;
     pane.append(caption);
   }
 }
+
+/** Mark the model of the settings among the compared ones. */
+export function markChosen(model) {
+  for (const button of view.querySelectorAll('.caption button')) {
+    button.ariaPressed = button.value === model;
+    button.textContent = button.value === model ? 'In use' : 'Use';
+  }
+}
+
+export const isVideo = () => Boolean(shown?.video);
 
 /** Return the time in the source of the frame that is shown. */
 export const position = () => (shown.begins ?? 0) + (shown.video ? lead.currentTime / (shown.slowdown ?? 1) : 0);
@@ -134,8 +144,8 @@ function setFullScreen(isFull) {
 function saveFrame() {
   if (shown.video) playback.pause();
   const canvas = document.createElement('canvas'), link = document.createElement('a');
-  [canvas.width, canvas.height] = natural();
-  canvas.getContext('2d').drawImage(shown.video ? lead : image, 0, 0, canvas.width, canvas.height);
+  [canvas.width, canvas.height] = shown.size ?? natural();
+  Object.assign(canvas.getContext('2d'), { imageSmoothingQuality: 'high' }).drawImage(shown.video ? lead : image, 0, 0, canvas.width, canvas.height);
   link.download = `${shown.name.replace(/\.[^.]*$/, '')}_${shown.video ? position().toFixed(2) + 's' : 'frame'}.png`;
   canvas.toBlob((blob) => {
     link.href = URL.createObjectURL(blob);

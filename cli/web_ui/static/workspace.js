@@ -1,32 +1,31 @@
-// The open files and their settings. A tab keeps them over a reload; the server keeps the shared settings for good.
+// The open files and the values that the user has set. A tab keeps them over a reload; the server keeps the shared ones for good.
 import { api } from './common.js';
 import * as settings from './settings.js';
 
 const OF_ONE_SOURCE = ['crop', 'options.aspect'];  // they would spoil the files of another day
-const saved = JSON.parse(sessionStorage.getItem('workspace') ?? '{}');
+const NOT_IN_PRESETS = ['container', 'image_format'];
+const saved = JSON.parse(sessionStorage.getItem('files') ?? '{}');
 
 /**
- * Each {source, label, kind, name, start, end, trim, preview, settings, hinted}.
- * settings: its own, in place of the shared ones. hinted: the values of accepted hints, on top of the shared ones.
+ * Each {source, label, kind, name, start, end, trim, preview, settings, exceptions}.
+ * settings: its own, in place of the shared ones. exceptions: accepted hints and a drawn crop, on top of either.
  */
 export const files = saved.files ?? [];
 export const savedFile = files[saved.current];
 let shared = saved.settings;
 let output = saved.output;
 
-const differ = (first, second) => String(first) !== String(second);
-const pick = (values, isWanted) => Object.fromEntries(Object.entries(values).filter(([name]) => isWanted(name)));
+const pick = (values, isWanted) => Object.fromEntries(Object.entries(values ?? {}).filter(([name]) => isWanted(name)));
 
-/** Build the form with this tab's settings, or else with the last ones. changed: called after every change. */
-export function start(setup, changed) {
+/** Begin with this tab's settings, or else with the last ones. */
+export function start(setup) {
   output ??= setup.remembered.output;
-  const isKnown = (name) => name === 'fixed' || setup.controls.some((control) => control.name === name);
-  settings.start(setup, shared ?? pick(setup.remembered.settings, isKnown), changed);
-  shared = settings.read();
+  shared ??= pick(setup.remembered.settings, (name) => name in settings.controls);
+  if (!setup.presets.some((preset) => preset.name === shared.preset)) delete shared.preset;
 }
 
 export function save(current) {
-  sessionStorage.setItem('workspace', JSON.stringify({ files, current: files.indexOf(current), settings: shared, output }));
+  sessionStorage.setItem('files', JSON.stringify({ files, current: files.indexOf(current), settings: shared, output }));
 }
 
 export const getOutput = () => output;
@@ -36,48 +35,62 @@ export function setOutput(path) {
   remember();
 }
 
-/** The form may be ahead of these while a slider is dragged or a value is typed. */
-export function getSettings(file) {
-  if (file?.settings) return file.settings;
-  if (!file?.hinted) return shared;
-  return { ...shared, ...file.hinted, fixed: [...new Set([...shared.fixed, ...Object.keys(file.hinted)])] };
+const getBase = (file) => file?.settings ?? shared;
+
+function setBase(file, values) {
+  if (file?.settings) file.settings = values; else shared = values;
+  remember();
 }
+
+/** Return the user's values for a file. The server adds those of the preset and the automatic ones. */
+export const getSettings = (file) => ({ ...getBase(file), ...file?.exceptions });
 
 /** Return in a few words how the settings of a file differ from the shared ones. */
 export function describeOwn(file) {
   if (file.settings) return 'Own settings';
-  const names = Object.keys(file.hinted ?? {});
-  const describe = (name) => settings.controls[name].label + (file.hinted[name] ? '' : ' off');
+  const names = Object.keys(file.exceptions ?? {});
+  const describe = (name) => settings.controls[name].label + (file.exceptions[name] ? '' : ' off');
   return names.includes('preset') ? 'Own preset' : names.map(describe).join(', ');
 }
 
-/** Store the values of the form. isHint: what has changed concerns this file alone. */
-export function storeSettings(file, isHint = false) {
-  const values = settings.read();
-  if (file?.settings) {
-    file.settings = values;
+/** Store one value; undefined takes it back. isException: it concerns this file alone. */
+export function setValue(file, name, value, isException) {
+  const replaced = name === 'preset' ? settings.listReplaced(value) : [];
+  const withValue = (values) => {
+    const kept = pick(values, (other) => other !== name && !replaced.includes(other));
+    return value === undefined ? kept : { ...kept, [name]: value };
+  };
+  if (file && (isException || name in (file.exceptions ?? {}))) {
+    file.exceptions = withValue(file.exceptions);
     return;
   }
-  const wasHinted = (name) => name in (file?.hinted ?? {});
-  const isOwn = (name) => name !== 'fixed' && (isHint || wasHinted(name));
-  const isUndone = (name) => wasHinted(name) && settings.isFollowed(name);
-  const hinted = pick(values, (name) => isOwn(name) && (differ(values[name], shared[name]) || isUndone(name)));
-  const fixed = values.fixed.filter((name) => !isOwn(name) || shared.fixed.includes(name));
-  shared = { ...values, ...pick(shared, isOwn), fixed };
-  if (file) file.hinted = Object.keys(hinted).length ? hinted : undefined;
-  remember();
+  setBase(file, withValue(getBase(file)));
+  if (file) file.exceptions = pick(file.exceptions, (other) => other === 'crop' || !replaced.includes(other));
 }
+
+/** Return what a preset is made of: the crop that was drawn on one file is not. */
+export const getPresetSettings = (file) => ({ ...getBase(file), ...pick(file?.exceptions, (name) => name !== 'crop') });
+
+/** Let a preset stand for the values that it was just saved from, so that no plan changes. */
+export function adoptPreset(file, preset) {
+  if (Object.keys(file?.exceptions ?? {}).some((name) => name !== 'crop')) file.exceptions.preset = preset;
+  else setBase(file, { ...pick(getBase(file), (name) => NOT_IN_PRESETS.includes(name)), preset });
+}
+
+/** Leave everything to the plan. */
+export function reset(file) {
+  if (file) file.exceptions = undefined;
+  setBase(file, {});
+}
+
+/** Return whether a file's own settings have anything that the shared ones lack. */
+export const hasOwnValues = (file) => Object.keys({ ...shared, ...file.settings }).some((name) => shared[name] !== file.settings[name]);
 
 /** Give a file settings of its own, or let it follow the shared ones again. */
 export function detach(file, isDetached) {
-  file.settings = isDetached ? getSettings(file) : undefined;
-  file.hinted = undefined;
+  file.settings = isDetached ? { ...shared } : undefined;
 }
 
-/** Only what differs from the defaults is kept, so that those of a later release apply. */
 function remember() {
-  const defaults = settings.listDefaults();
-  const changed = pick(shared, (name) => differ(shared[name], defaults[name]) && !OF_ONE_SOURCE.includes(name));
-  const fixed = shared.fixed.filter((name) => name in changed);  // a default that overrides the plan would not show
-  api('remember', { settings: { ...changed, fixed }, output }).catch(() => {});
+  api('remember', { settings: pick(shared, (name) => !OF_ONE_SOURCE.includes(name)), output }).catch(() => {});
 }

@@ -27,8 +27,10 @@ STRIPED = 0.6, 0.75
 """Slats pass for ringing, and `denoise` would erase them. Over this share of stripes, noise stops counting."""
 
 
-def estimate_image_damage(image: ImageArray) -> Controls | None:
-    """Return the damage of an RGB image, or None if it is too small or too flat to tell."""
+def estimate_image_damage(image: ImageArray, part: ImageArray | None = None) -> Controls | None:
+    """Return the damage of an RGB image, or None if it is too small or too flat to tell. part: is tried first."""
+    if part is not None and (found := estimate_image_damage(part)):
+        return found
     patches = cut_patches(*image_planes(image), None, GRID)
     if patches is None:
         return None

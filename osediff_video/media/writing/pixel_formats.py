@@ -111,4 +111,4 @@ def has_chroma(pix_fmt: str, full: tuple[int, int] | None) -> bool:
 
 def suggest_format(pix_fmt: str | None) -> str:
     """Return the option for a pixel format, or for lossless output where the codec has none that fits."""
-    return f"--pix-fmt {pix_fmt}" if pix_fmt else "for an archive rather than a TV, --codec ffv1 in .mkv"
+    return f"--pix-fmt {pix_fmt}" if pix_fmt else "for an archive rather than a TV, --codec ffv1 with --format mkv"

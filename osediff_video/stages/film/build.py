@@ -12,8 +12,9 @@ from osediff_video.types import VideoInfo
 def build_film_repairs(scenes: SceneOverrides, info: VideoInfo) -> list[Stage]:
     """Return the stages between `Motion` and the model. They need `Pictures` before them."""
     rate = info.frame_rate
+    aspect = float(info.sample_aspect_ratio)
     stages = [
-        build_per_scene(scenes, "stabilize", lambda _: TrackCamera(float(info.sample_aspect_ratio), rate)),
+        build_per_scene(scenes, "stabilize", lambda options: TrackCamera(aspect, rate, options.max_zoom)),
         build_per_scene(scenes, "deflicker", lambda _: Deflicker(rate)),
         build_per_scene(scenes, "despot", lambda _: Despot(rate)),
     ]

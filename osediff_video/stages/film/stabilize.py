@@ -14,6 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from osediff_video.media.writing.levels import replace_source
+from osediff_video.options.video import VideoOptions
 from osediff_video.planes.yuv import read_yuv
 from osediff_video.stage import Stage
 from osediff_video.stages.film.bars import choose_bars, measure_bars
@@ -24,8 +25,6 @@ from osediff_video.stages.film.window import USUAL_RATE, Window, count_frames, g
 from osediff_video.stages.pictures import count_longest_hold
 from osediff_video.types import Frame, Planes
 from osediff_video.types.frame import Samples
-
-MOST_ZOOM = 1.15
 
 REACH_S = 0.5
 SHORT_REACH = 0.35
@@ -65,13 +64,17 @@ class Framing(NamedTuple):
 
 
 class TrackCamera(Stage):
-    """Follow `Motion`, and attach a `View` to each frame that must move. aspect: of the source's pixels."""
+    """Follow `Motion`, and attach a `View` to each frame that must move.
+
+    aspect: of the source's pixels. max_zoom: in percent.
+    """
 
     restarts = uses_device = False
 
-    def __init__(self, aspect: float = 1, rate: Fraction = USUAL_RATE) -> None:
+    def __init__(self, aspect: float = 1, rate: Fraction = USUAL_RATE, max_zoom: float = VideoOptions.max_zoom) -> None:
         self.aspect = aspect
         self.rate = rate
+        self.most_overhang = 1 - 1 / (1 + max_zoom / 100)
         self.reach = count_frames(REACH_S, rate)
         self.zoom_in = count_frames(ZOOM_IN_S, rate)
         self.zoom_out = count_frames(ZOOM_OUT_S, rate)
@@ -108,7 +111,7 @@ class TrackCamera(Stage):
             return still, 0
         path = trace_path(window)
         short, long = (window.fit_line(path, window.weigh(share * self.reach)) for share in (SHORT_REACH, 1))
-        most = 1 - 1 / MOST_ZOOM
+        most = self.most_overhang
         strain = move_view(still, long - short).measure_overhang() / (0.65 * most)
         move = short + (long - short) / (1 + strain**4) ** 0.25
         interval_s = np.diff(window.distances).mean() / float(self.rate)

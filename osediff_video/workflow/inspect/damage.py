@@ -84,7 +84,8 @@ def estimate_damage(
     if bundle is None or (base := bundle.restoration) is None or job.prefilters.x1 is not None:
         return None
     if isinstance(plan, ImagePlan):
-        found = estimate_image_damage(read_image(plan.source).image)
+        file = read_image(plan.source)
+        found = estimate_image_damage(file.model_input, file.visible_part)
     else:
         repair = PairRepair(plan.options, deinterlacer=bundle.config.deinterlacer)
         found = find_damage(plan.source, read_estimator(base), repair)

@@ -24,7 +24,7 @@ def browser_clip(source: AnyPath, target: AnyPath, video: VideoOptions | None = 
 
     source: a video or an image sequence; never changed.
     target: an MP4 that does not exist yet.
-    video: which part to take, how to deinterlace it, and its size, which is reached by Lanczos.
+    video: which part to take, how to deinterlace and stabilize it, and its size, which is reached by Lanczos.
 
     Raises an `OseDiffError` for everything that `upscale` refuses.
     """
@@ -34,10 +34,11 @@ def browser_clip(source: AnyPath, target: AnyPath, video: VideoOptions | None = 
 
 
 def without_stages(video: VideoOptions) -> VideoOptions:
-    """Return the options that show the same frames unrestored."""
-    stages = (spec for spec in list_stage_options(video) if spec.name != "slow_motion")  # the length has to match
+    """Return the options that show the same frames and the same view, unrestored."""
+    stages = (spec for spec in list_stage_options(video) if spec.name not in ("slow_motion", "stabilize"))
     plain = replace(video, detail_every=None, **{spec.name: spec.default for spec in stages})
-    return replace(plain, temporal="off", fuse=None, cuts="off", shots=None, uncertainty=None, strict=False)
+    cuts = video.cuts if video.stabilize else "off"
+    return replace(plain, temporal="off", fuse=None, cuts=cuts, shots=None, uncertainty=None, strict=False)
 
 
 def plan_playable(order: Order, plan: VideoPlan, target: Path) -> VideoPlan | None:

@@ -54,6 +54,7 @@ def restore(
     between: str | None = None,
     on_done: Sequence[str] | None = None,
     listener: Listener | None = None,
+    format: str | None = None,
 ) -> RestoreResult:
     """Restore videos and photographs with settings chosen for each, and write an HTML report.
 
@@ -74,6 +75,7 @@ def restore(
     between: work only in these hours, such as "22:00-07:00".
     on_done: the words of a command to run on each new result, whose path is added.
     listener: receives what `updated`, `planned`, `progress` and `report` do.
+    format: file type of the videos, such as "mkv". None is MP4, unless the preset or the codec needs another.
 
     Returns every file with its state; one that fails does not stop the others. The same call resumes.
     Raises TypeError or ValueError for a wrong argument, and an `OseDiffError` if there is no source, or the model or
@@ -105,10 +107,12 @@ def restore(
         on_done=on_done,
         listener=listener,
         keeps_private=output is None,
+        format=format,
     )
     check_output(folder, paths)
     found = find_sources(paths, folder, root=root)
     check_found(found, paths)
+    found = list(map(restorer.name_result, found))
     if named != folder:
         found = [name_target(found, named)]
     plan = plan_items(restorer, found, update)

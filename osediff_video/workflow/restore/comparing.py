@@ -1,16 +1,20 @@
 """Compare the settings of an earlier result with those that are asked for now."""
 
+from collections.abc import Iterator
 from dataclasses import replace
 from functools import cached_property
+from typing import Any
 
 from image_core.models.catalogue import BEST_FIRST, TIERS, installed, resolve_tier
 from osediff_video.job.result_record import Restored
+from osediff_video.migrations.preset_files import ADDED_IN_0_12_0
 from osediff_video.options.model_labels import label_model
 from osediff_video.options.quoting import hide_folders, join_arguments
 from osediff_video.workflow.restore.records import label_used_model
 from osediff_video.workflow.restore.settings import DEFAULT_MODEL, SPECS, Settings
 
-NO_SETTINGS = ("--device", "--precision", "--engine", "--allow-damaged")
+NO_SETTINGS = ("--device", "--precision", "--engine", "--allow-damaged", "--format")
+BLEND = ("temporal", "temporal_strength")
 
 
 class Comparison:
@@ -24,8 +28,8 @@ class Comparison:
         """Return whether a result has the asked settings, apart from hints that it followed and they leave open."""
         key = is_photo, repr(record.corrections)
         if key not in self.fingerprints:
-            hinted = self.add_corrections(record)
-            named = (replace(hinted, model=name) for name in self._model_names)
+            hinted = [asked.complete(select_corrections(record)) for asked in list_stored_forms(self.asked)]
+            named = (replace(settings, model=name) for settings in hinted for name in self._model_names)
             self.fingerprints[key] = {settings.compute_fingerprint(is_photo) for settings in named}
         return record.fingerprint in self.fingerprints[key]
 
@@ -52,7 +56,7 @@ class Comparison:
 
     def add_corrections(self, record: Restored) -> Settings:
         """Return what is asked, with the suggestions that a result has followed and that it leaves open."""
-        return self.asked.complete({name: value for name, value in record.corrections.items() if name in SPECS})
+        return self.asked.complete(select_corrections(record))
 
     @cached_property
     def _model_names(self) -> set[str]:
@@ -62,6 +66,20 @@ class Comparison:
         if models & automatic and BEST_FIRST[0] not in installed():
             models = automatic
         return {self.asked.model_name, *models, *(tier for tier in TIERS if resolve_tier(tier) in models)}
+
+
+def select_corrections(record: Restored) -> dict[str, Any]:
+    return {name: value for name, value in record.corrections.items() if name in SPECS}
+
+
+def list_stored_forms(asked: Settings) -> Iterator[Settings]:
+    """Yield the settings, and the forms in which earlier releases recorded the same request."""
+    yield asked
+    if added := ADDED_IN_0_12_0.get(asked.preset.video.from_preset):
+        given = {name: value for name, value in asked.preset.given.items() if name not in added}
+        yield replace(asked, preset=replace(asked.preset, given=given))
+    if asked.values.keys() & set(BLEND):  # the web UI could name both
+        yield replace(asked, values={**{name: getattr(asked.video, name) for name in BLEND}, **asked.values})
 
 
 def group_options(words: list[str], is_photo: bool) -> dict[str, list[str]]:

@@ -13,7 +13,7 @@ from PIL import Image
 from image_core.options.arguments import AnyPath, check_arguments
 from osediff_video.api.loading import as_path
 from osediff_video.files.suffixes import HEIC_IMAGES, IMAGES, WRITABLE_IMAGES
-from osediff_video.files.target import add_number
+from osediff_video.files.target import add_number, shorten_name
 from osediff_video.job.ending import is_made
 from osediff_video.sources.animation import is_animated_image
 from osediff_video.sources.folder import natural_order
@@ -133,14 +133,15 @@ def count_result_names(folder: Path) -> Counter[str]:
 def choose_target(item: RestoreItem, output: Path, count_names: Callable[[Path], Counter[str]]) -> Path:
     """Return the path of a result; one that exists keeps its name."""
     source = item.source
-    short = (output / item.name).with_name(name_result(source, item.kind))
-    long = short.with_name(source.name + short.suffix)
+    usual = (output / item.name).with_name(name_result(source, item.kind))
+    short = shorten_name(usual)
+    long = shorten_name(usual.with_name(source.name + usual.suffix))
     record = find_in_output(output, long)
     if record and record.source_name == source.name:
         return long
     record = find_in_output(output, short)
-    owner = record.source_name if record and record.source_name else short.name
-    if owner != source.name and count_names(source.parent)[short.name.lower()] > 1:
+    owner = record.source_name if record and record.source_name else usual.name
+    if owner != source.name and count_names(source.parent)[usual.name.lower()] > 1:
         return long
     return short
 

@@ -14,7 +14,14 @@ from osediff_video.job.result_record import ResultRecord
 from osediff_video.job.result_store import RECORD, REPORT_FOLDER, locate_part
 from osediff_video.workflow.batch.restore_item import RestoreItem
 from osediff_video.workflow.batch.walk import walk
-from osediff_video.workflow.restore.records import PICTURES, find_in_output, get_restored, read_records, remove_pictures
+from osediff_video.workflow.restore.records import (
+    PICTURES,
+    find_in_output,
+    get_restored,
+    move_record,
+    read_records,
+    remove_pictures,
+)
 
 Index = dict[tuple[int, str], list[ResultRecord]]
 """Records by the size and the sample of their source."""
@@ -29,9 +36,16 @@ class Match(NamedTuple):
 
 
 class Matcher:
-    """Find the result of each source. has_settings: whether a record has what is asked for an item."""
+    """Find the result of each source.
 
-    def __init__(self, output: Path, has_settings: Callable[[ResultRecord, RestoreItem], bool]) -> None:
+    has_settings: whether a record has what is asked for an item.
+    accepts_mp4: no file type was asked for, so an MP4 with the settings counts, whichever type is chosen now.
+    """
+
+    def __init__(
+        self, output: Path, has_settings: Callable[[ResultRecord, RestoreItem], bool], accepts_mp4: bool
+    ) -> None:
+        self.accepts_mp4 = accepts_mp4
         self.output = output
         self.has_settings = has_settings
         self.results = Results(output)
@@ -57,23 +71,24 @@ class Matcher:
         content = sample_content([item.source])
         similar = self._index.get((content.size, content.sample), [])
         suitable = [record for record in similar if self.has_settings(record, item)]
-        for record, target in self._locate_results(suitable, item, own.target.suffix):
+        suffix = own.target.suffix.lower()
+        for record, target in self._locate_results(suitable, item, {suffix, ".mp4"} if self.accepts_mp4 else {suffix}):
             if record.result.matches([target]):
                 return Match(record, target, True)
         if not own.is_of_source:
-            for record, target in self._locate_results(similar, item, own.target.suffix):
+            for record, target in self._locate_results(similar, item, {suffix}):
                 return Match(record, target, True)
         return None
 
     def _locate_results(
-        self, similar: list[ResultRecord], item: RestoreItem, suffix: str
+        self, similar: list[ResultRecord], item: RestoreItem, suffixes: set[str]
     ) -> Iterator[tuple[ResultRecord, Path]]:
         """Yield the records that belong to an item, each with its result. Those made under its name come first."""
         for record in sorted(similar, key=lambda one: get_restored(one).source_path != item.name):
             name = get_restored(record).target
             if self.owners.get(name, item.source) != item.source:
                 continue
-            if Path(name).suffix.lower() != suffix.lower() or has_other_source(record, item):
+            if Path(name).suffix.lower() not in suffixes or has_other_source(record, item):
                 continue
             if record.has_source([item.source]) and (target := self.results.locate(record)):
                 yield record, target
@@ -106,17 +121,23 @@ class Results:
         return found
 
 
-def remove_unused_pictures(output: Path, records: Iterable[ResultRecord]) -> None:
-    """Delete the report's pictures of results that were deleted. records: of those that lack their name.
+def follow_results(output: Path, records: Iterable[ResultRecord]) -> list[ResultRecord]:
+    """Move the records of renamed results and return them. records: of the results that lack their name.
 
-    A record stays, so that a result counts again if it comes back. Raises OSError or MediaError.
+    Of a deleted result the pictures go. Its record stays, so that it counts again if it comes back.
+    Raises OSError or MediaError.
     """
     results = Results(output)
+    moved = []
     for record in records:
         target = output / get_restored(record).target
-        has_pictures = any(locate_part(output, target, part).exists() for part in PICTURES)
-        if has_pictures and results.locate(record) is None:
+        if not any(locate_part(output, target, part).exists() for part in PICTURES):
+            continue
+        if renamed := results.locate(record):
+            moved.append(move_record(output, record, renamed))
+        else:
             remove_pictures(output, target)
+    return moved
 
 
 def stamp_records(output: Path) -> frozenset[tuple[str, int]]:

@@ -13,11 +13,12 @@ from image_core.storage.files import replacing
 from osediff_video.files.placing import name_part
 from osediff_video.job.result_record import Restored, ResultRecord
 from osediff_video.job.result_store import REPORT_FOLDER, locate_part
+from osediff_video.options.control_wording import name_controls
 from osediff_video.options.model_labels import label_model
 from osediff_video.options.quoting import join_arguments
 from osediff_video.sources.folder import natural_order
 from osediff_video.workflow.batch.restore_item import RestoreItem
-from osediff_video.workflow.restore.matching import find_root, remove_unused_pictures
+from osediff_video.workflow.restore.matching import find_root, follow_results
 from osediff_video.workflow.restore.pictures import BROWSER_IMAGES
 from osediff_video.workflow.restore.records import (
     AFTER,
@@ -41,11 +42,12 @@ def write_page(output: Path, others: Sequence[RestoreItem]) -> Path | None:
     """Write the report if there are results. others: the files without one. Raises OutputError."""
     records: list[ResultRecord] = []
     moved_or_gone: list[ResultRecord] = []
-    for record in sorted(read_records(output), key=order_in_report):
+    for record in read_records(output):
         is_there = (output / get_restored(record).target).exists()
         (records if is_there else moved_or_gone).append(record)
     try:
-        remove_unused_pictures(output, moved_or_gone)
+        records += follow_results(output, moved_or_gone)
+        records.sort(key=order_in_report)
         if moved_or_gone and not records:
             (output / NAME).unlink(missing_ok=True)
         return write_records(output, records, others) if records else None
@@ -104,7 +106,7 @@ def format_others(output: Path, items: Sequence[RestoreItem]) -> Iterator[str]:
     for item in items:
         name = (Path(item.name).parent / item.source.name).as_posix()
         reason = "not finished; repeat the command to resume" if item.state == "planned" else item.summary
-        reason = drop_folders(reason, [find_root(item), output])
+        reason = name_controls(drop_folders(reason, [find_root(item), output]))
         advice = ""
         if item.needs_overwrite:
             target = Path(item.redo[OUTPUT]).relative_to(output).as_posix()
@@ -131,18 +133,11 @@ def format_record(output: Path, record: ResultRecord) -> Iterator[str]:
     source_path = restored.source_path or (Path(restored.target).parent / record.source_name).as_posix()
     command = build_report_command(source_path, restored.target, restored.options or ())
     for option, reason in restored.suggestions:
-        yield f'<p class="suggestion">{escape(reason)}. Try {escape(name_setting(option))}.</p>\n'
+        yield f'<p class="suggestion">{escape(reason)}. Try {escape(name_controls(option))}.</p>\n'
         yield format_command([*command, *option.split()])
     for note in restored.notes:
-        yield f'<p class="note">{escape(note)}</p>\n'
+        yield f'<p class="note">{escape(name_controls(note))}</p>\n'
     yield "</article>\n"
-
-
-def name_setting(option: str) -> str:
-    """Return a suggestion such as "--aspect 16:9" with the label of the web UI in place of its flag."""
-    flag, _, value = option.partition(" ")
-    label = next((spec.label for spec in SPECS.values() if spec.flag == flag), flag)
-    return f"“{label}: {value}”" if value else f"“{label}”"
 
 
 def format_pair(output: Path, record: Restored, size: int) -> Iterator[str]:

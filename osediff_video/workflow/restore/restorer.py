@@ -11,6 +11,8 @@ from image_core.errors import OseDiffError
 from image_core.options.arguments import AnyPath, check_arguments
 from image_core.options.upscale import Engine, Precision
 from image_core.upscalers.interface import Upscaler
+from osediff_video.files.suffixes import CONTAINERS
+from osediff_video.files.target import shorten_name
 from osediff_video.job.result_store import locate_part
 from osediff_video.media.probe import probe
 from osediff_video.planning.presets import read_preset
@@ -33,14 +35,14 @@ from osediff_video.workflow.restore.photos import choose_for_photo, takes_best
 from osediff_video.workflow.restore.pictures import write_pictures
 from osediff_video.workflow.restore.redo import build_redo
 from osediff_video.workflow.restore.settings import NO_PRESET, Settings
-from osediff_video.workflow.restore.videos import choose_for_video, list_losses
+from osediff_video.workflow.restore.videos import choose_container, choose_for_video, list_losses
 
 
 class Restorer:
     """Carry out the steps of `restore` one file at a time, for a program with its own queue.
 
     output, settings, preset, model, overwrite, restart, device, precision, engine, report, only_below, between,
-        on_done, listener: as in `restore`.
+        on_done, listener, format: as in `restore`.
     models: shared with other restorers, in place of device, precision and engine.
     keeps_private: as in `Task`.
     """
@@ -65,7 +67,9 @@ class Restorer:
         models: ModelCache | None = None,
         listener: Listener | None = None,
         keeps_private: bool = False,
+        format: str | None = None,
     ) -> None:
+        self.container = None if format is None else parse_container(format)
         self.output = make_absolute(output)
         base = NO_PRESET if preset is None else read_preset(str(preset))
         self.asked = Settings(base, None if model is None else str(model), dict(settings or {}))
@@ -73,7 +77,7 @@ class Restorer:
         self.overwrite = overwrite
         self.restart = restart
         self.keeps_private = keeps_private
-        self.records = FolderRecords(self.output, self.asked)
+        self.records = FolderRecords(self.output, self.asked, accepts_mp4=format is None)
         self.callbacks = Callbacks(listener or Listener(), report)
         self.runner = Runner(
             models or ModelCache(device, precision, engine),
@@ -88,6 +92,17 @@ class Restorer:
         """Return a model with the given options; it stays loaded. Raises as `load_upscaler`."""
         any_size = replace(self.asked.video, size="auto")
         return self.runner.load_model(Task(Path(), Path(), True, model, self.asked.image, any_size))
+
+    @check_arguments
+    def name_result(self, item: RestoreItem) -> RestoreItem:
+        """Return an item with the file type of its result, as `check` and `plan` do.
+
+        item: of `find_sources`; one that `is_named` stays as it is.
+        """
+        if item.is_named or item.target is None or item.target.suffix.lower() != ".mp4":
+            return item
+        suffix = self.container or choose_container(item.source, self.asked)
+        return item if suffix == ".mp4" else replace(item, target=shorten_name(item.target.with_suffix(suffix)))
 
     @check_arguments
     def check(self, item: RestoreItem) -> RestoreItem:
@@ -234,6 +249,7 @@ class Restorer:
             write_pictures(self.output, task, duration_s)
 
     def _check(self, item: RestoreItem) -> tuple[RestoreItem, Outcome]:
+        item = self.name_result(item)
         checked = self.runner.check(self._build_task(item, self.asked))
         target = checked.task.target
         item = replace(item, target=target, redo=self._list_redo(item, target, self.asked))
@@ -293,7 +309,8 @@ class Restorer:
     def _list_redo(self, item: RestoreItem, target: Path, asked: Settings) -> tuple[str, ...]:
         has_other_name = item.is_named or target != item.target
         output = target if has_other_name and records.find_in_output(self.output, target) else self.output
-        return build_redo(item, output, [*asked.list_given(), *self._list_backend()])
+        container = ["--format", self.container[1:]] if self.container and output == self.output else []
+        return build_redo(item, output, [*asked.list_given(), *container, *self._list_backend()])
 
     def _describe(self, item: RestoreItem, choice: Choice, planned: Outcome, asked: Settings) -> RestoreItem:
         settings = choice.settings
@@ -319,6 +336,14 @@ class Restorer:
             bytes=planned.bytes,
             replaces=planned.reason,
         )
+
+
+def parse_container(name: str) -> str:
+    """Return the extension of a file type. Raises ValueError."""
+    suffix = f".{name.lower().removeprefix('.')}"
+    if suffix not in CONTAINERS:
+        raise ValueError(f"format must be one of {', '.join(one[1:] for one in CONTAINERS)}, got {name!r:.40}")
+    return suffix
 
 
 def read_settings(item: RestoreItem) -> Settings:

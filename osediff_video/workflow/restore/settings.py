@@ -48,11 +48,21 @@ class Settings:
         return frozenset(name for name in SPECS if not self.names(name))
 
     def complete(self, automatic: Mapping[str, Any], preset: str | None = None) -> "Settings":
-        """Return the settings with automatic choices for whatever they leave open."""
+        """Return the settings with automatic choices for whatever they leave open.
+
+        preset: a bundled one, for use unless another was chosen. A user's own file then overrides it, as options do.
+        """
         values = {name: value for name, value in automatic.items() if not self.names(name)} | dict(self.values)
-        if preset and not self.preset.name:
-            return replace(self, values=values, preset=read_bundled_preset(preset))
-        return replace(self, values=values)
+        if preset is None or self.preset.video.from_preset:
+            return replace(self, values=values)
+        return Settings(read_bundled_preset(preset), self.model_name, self._list_preset_values() | values)
+
+    def _list_preset_values(self) -> dict[str, Any]:
+        """Return what the preset sets and no option has displaced, as a size displaces a scale."""
+        effective = vars(self.image) | vars(self.video) | vars(self.encoding)
+        left_out = {"model", "auto_size", "scale"} if self.video.size else {"model", "auto_size"}
+        given = self.preset.given
+        return {name: value for name, value in given.items() if name not in left_out and effective[name] == value}
 
     def select_values(self, base: object) -> dict[str, Any]:
         return {name: value for name, value in self.values.items() if SPECS[name].owner is type(base)}

@@ -9,10 +9,13 @@ from pathlib import Path
 from typing import Any
 
 from image_core.images import to_eight_bit
+from osediff_video.files.suffixes import CONTAINERS
 from osediff_video.job.other_container import read_unfinished
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.fields import Fields
+from osediff_video.media.yuv import sampling_of
 from osediff_video.options.parsing import AUTO_ASPECT, AUTO_SHIFT, MOST_AUTO_SCALE, parse_size, standard_size
+from osediff_video.options.video import VideoOptions
 from osediff_video.planning.output_format import square_size
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.sources.animation import AnimationSource, is_animation
@@ -20,7 +23,7 @@ from osediff_video.sources.aspect import sd_aspects, with_aspect
 from osediff_video.sources.identity import stamp_of
 from osediff_video.sources.open import open_source
 from osediff_video.types import VideoInfo
-from osediff_video.workflow.inspect.film.advice import ADVICE, Verdict, judge_evidence
+from osediff_video.workflow.inspect.film.advice import MOST_AUTO_ZOOM, Verdict, judge_evidence
 from osediff_video.workflow.inspect.film.evidence import measure_samples
 from osediff_video.workflow.inspect.film.samples import sample_video
 from osediff_video.workflow.inspect.look_advice import suggest_look_options
@@ -37,6 +40,8 @@ KINDS = {
     None: "video",
 }  # fmt: skip
 REPAIRS = ("deflicker", "despot", "stabilize")
+FULL_CHROMA: dict[object, str] = {(4, 1): "yuv422p", (2, 1): "yuv422p", (1, 2): "yuv444p", (1, 1): "yuv444p"}
+CONTAINERS_OF_CODECS: dict[str | None, str] = {"ffv1": ".mkv", "prores": ".mov"}
 
 
 def choose_for_video(source: Path, target: Path, asked: Settings, restart: bool = False) -> Choice | None:
@@ -61,15 +66,14 @@ def choose_for_video(source: Path, target: Path, asked: Settings, restart: bool 
     notes += warn_of_stretching(stored, video.aspect)
 
     preset = choose_preset(opened.info, verdict, is_interlaced)
-    repairs = choose_repairs(stored, verdict)
-    if begun:
-        kept = recall_choices(begun.manifest.settings)
-        if settings.complete(*kept).video != settings.complete(repairs, preset).video:
-            notes.append("it goes on with the repairs that it was started with; --restart chooses them anew")
-            repairs, preset = kept
-    settings = settings.complete(repairs, preset)
-    unused = (verdict.needed | verdict.doubtful) - {name for name in ADVICE if getattr(settings.video, name)}
-    suggestions = [*looks, *(advice for name, advice in ADVICE.items() if name in unused)]
+    repairs = choose_repairs(stored, verdict, asked)
+    chosen = settings.complete(repairs, preset)
+    resumed = recall_choices(settings, begun.manifest.settings) if begun else chosen
+    settings = chosen
+    if (resumed.video, resumed.encoding) != (chosen.video, chosen.encoding):
+        notes.append("it goes on with the repairs that it was started with; --restart chooses them anew")
+        settings = resumed
+    suggestions = [*looks, *verdict.advise(settings.video).values()]
 
     steps = ["deinterlace"] if is_interlaced else []
     if settings.video.aspect == AUTO_ASPECT and (usual := sd_aspects(stored)) and not stored.has_aspect_tag:
@@ -78,22 +82,32 @@ def choose_for_video(source: Path, target: Path, asked: Settings, restart: bool 
     return Choice(settings, KINDS[preset], opened=(opened, notes), steps=tuple(steps), suggestions=tuple(suggestions))
 
 
-def choose_repairs(info: VideoInfo, verdict: Verdict) -> dict[str, Any]:
+def choose_repairs(info: VideoInfo, verdict: Verdict, asked: Settings) -> dict[str, Any]:
     """Return the settings of the repairs. Those that are off override the preset for film, which has them all."""
-    is_modern = is_hd(info) and not verdict.is_film  # changing light and a moving camera are then part of the shot
+    is_modern = is_hd(info) and not verdict.is_film  # changing light is then part of the shot
     repairs: dict[str, Any] = {name: name in verdict.needed and not is_modern for name in REPAIRS}
+    if asked.video.crop not in (None, "auto"):  # the user has chosen the edges
+        repairs["stabilize"] = False
+    if repairs["stabilize"] and not asked.names("stabilize"):
+        repairs["max_zoom"] = MOST_AUTO_ZOOM  # other scenes may shake more than the samples
     if "chroma_shift" in verdict.needed:
         repairs["chroma_shift"] = AUTO_SHIFT
     return repairs
 
 
-def recall_choices(begun: Mapping[str, Any]) -> tuple[dict[str, Any], str | None]:
-    """Return the repairs and the preset in the settings of a job."""
+def recall_choices(settings: Settings, begun: Mapping[str, Any]) -> Settings:
+    """Return the settings with the repairs and the preset of a job. begun: its settings."""
     repairs: dict[str, Any] = {name: begun[name] for name in REPAIRS}
+    if begun["max_zoom"] != VideoOptions.max_zoom:
+        repairs["max_zoom"] = begun["max_zoom"]
     if begun["chroma_shift"] == AUTO_SHIFT:
         repairs["chroma_shift"] = AUTO_SHIFT
     preset = (begun["from_preset"] or {}).get("name")
-    return repairs, preset if preset in KINDS else None
+    if preset == settings.preset.name:  # a release may have added settings to it
+        added = settings.preset.given.keys() - begun["from_preset"]["settings"].keys()
+        former = {name: begun[name] for name in (*REPAIRS, "tv") if name in added}
+        settings = replace(settings, values={**former, **settings.values})
+    return settings.complete(repairs, preset if preset in KINDS else None)
 
 
 def warn_of_stretching(stored: VideoInfo, aspect: str | None) -> list[str]:
@@ -125,12 +139,25 @@ def inspect_pictures(
     return judge_evidence(measure_samples(samples)), fields, tuple(suggest_look_options(stills))
 
 
+def choose_container(source: Path, asked: Settings) -> str:
+    """Return the extension of a result: MP4, unless the codec needs another or all of the source must be kept."""
+    if container := CONTAINERS_OF_CODECS.get(asked.encoding.codec):
+        return container
+    if not (asked.video.strict and asked.names("tv") and not asked.encoding.tv):
+        return ".mp4"
+    suffix = source.suffix.lower()
+    return suffix if suffix in CONTAINERS and suffix != ".gif" else ".mkv"
+
+
 def choose_format(info: VideoInfo, target: Path, asked: Settings) -> dict[str, Any]:
     """Return the settings with which a TV plays the result, in the right shape."""
     values: dict[str, Any] = {"keep_date": True}
     if sd_aspects(info):
         values["aspect"] = AUTO_ASPECT
-    if target.suffix.lower() not in (".mp4", ".m4v"):  # the web UI lets users choose another file type
+    is_for_tv = target.suffix.lower() in (".mp4", ".m4v") and (asked.encoding.tv or not asked.names("tv"))
+    if asked.video.strict and not is_for_tv and not asked.names("codec") and not info.alpha:
+        values |= keep_chroma(info)
+    if target.suffix.lower() not in (".mp4", ".m4v"):
         return values
     values["tv"] = True
     if asked.video.strict:  # the conversions below are lossy
@@ -139,6 +166,14 @@ def choose_format(info: VideoInfo, target: Path, asked: Settings) -> dict[str, A
     if info.bit_depth > 8 and not info.color.is_hdr and not asked.names("codec"):
         values["pix_fmt"] = "yuv420p"
     return values
+
+
+def keep_chroma(info: VideoInfo) -> dict[str, Any]:
+    """Return the pixel format of H.264 or HEVC that holds more chroma than 4:2:0, if the source has it."""
+    name = FULL_CHROMA.get(sampling_of(info.pix_fmt))
+    if name is None or info.bit_depth > 10:
+        return {}
+    return {"pix_fmt": f"{name}10le" if info.bit_depth > 8 else name}
 
 
 def choose_size(info: VideoInfo, settings: Settings) -> Settings:
@@ -174,4 +209,4 @@ def list_losses(plan: VideoPlan) -> tuple[str, ...]:
     """Return the warnings of a plan, and the streams that MP4 cannot hold. The conversion of audio is routine."""
     lost = [stream for stream in plan.streams if stream.lossy and (stream.kind, stream.action) != ("audio", "convert")]
     lost += [stream for stream in plan.streams if stream.action == "extract"]
-    return *plan.warnings, *(str(stream).replace("write to .mkv", "upscale to .mkv") for stream in lost)
+    return *plan.warnings, *(str(stream).replace("write to .mkv", "use --format mkv") for stream in lost)

@@ -266,13 +266,6 @@ def test_colours_reach_under_transparent_edges_and_visible_ones_stay():
     assert extend_colors(image, np.zeros_like(alpha)) is image
 
 
-def test_animations_and_pages_say_that_only_the_first_is_read(tmp_path):
-    images = [Image.fromarray(sample_image(n)) for n in range(3)]
-    for name in ("x.gif", "x.png", "x.webp", "x.tif"):
-        images[0].save(tmp_path / name, save_all=True, append_images=images[1:])
-        assert "only the first of 3" in read_image(tmp_path / name).notes[0]
-
-
 def test_transparency_lost_in_a_bitmap_is_said():
     _, lost = ImageFile(sample_image(0), sample_image(1)[..., 0]).fitted(".bmp")
     assert "transparency is lost" in lost[0]

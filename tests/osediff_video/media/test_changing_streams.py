@@ -257,3 +257,10 @@ def test_the_fields_of_hevc_are_woven(case, deinterlace, frames):
 @pytest.mark.integration
 def test_apples_header_for_transparency_does_not_stop_the_decoder(case):
     assert run(case("apple_alpha_header.mov"), "out.mov").frames == 15
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("suffix", [".mp4", ".mkv", ".ts"])
+def test_a_steady_tone_passes_verification_across_a_splice(case, suffix):
+    result = run(case("advert_then_stream.ts"), f"out{suffix}")
+    assert result.verification.ok and not any("damaged" in note for note in result.notes)

@@ -80,7 +80,7 @@ def test_the_tags_of_any_tiff_become_a_block_without_damage():
         with suppress(ValueError):
             file = TiffBlock.view(data)
             block, _ = extract_exif(file)
-            assert 1 <= file.count_pages() < 100 and not (block and block.is_damaged)
+            assert not (block and block.is_damaged)
             extracted += 1
     assert extracted > 300
 

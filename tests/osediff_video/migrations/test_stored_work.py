@@ -235,7 +235,8 @@ def test_an_order_is_stored_as_0_2_0_stored_it():
     """So that segments may be put together by another release than planned them; where the result lies may change."""
     order = Order(Path("/films/in.mp4"), Path("out.mkv"), 2.0, LOSSLESS, VideoOptions(end_s=Fraction(7, 2)))
     stored = json.loads(json.dumps(order_values(order)))
-    assert stored.keys() == {"source", "scale", "encoding", "options"}
+    assert stored.keys() == {"source", "scale", "encoding", "options", "keeps_private"}
+    del stored["keeps_private"]  # which only the last step reads
     assert (stored["source"], stored["scale"], stored["options"]["end_s"]) == ("/films/in.mp4", 2.0, "7/2")
     assert order_from(stored, Path("out.mkv")) == order
     for name in ("fuse", "record"):  # which 0.2.0 did not have

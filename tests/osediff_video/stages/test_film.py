@@ -19,7 +19,7 @@ from osediff_video.pipeline.samples import PairRepair
 from osediff_video.planes.picture import FOR_RGB
 from osediff_video.stages.film.deflicker import Deflicker
 from osediff_video.stages.film.despot import Despot
-from osediff_video.stages.film.stabilize import MOST_ZOOM, Stabilize, TrackCamera, View
+from osediff_video.stages.film.stabilize import Stabilize, TrackCamera, View
 from osediff_video.stages.film.window import USUAL_RATE
 from osediff_video.stages.motion import Motion
 from osediff_video.stages.pictures import Pictures
@@ -174,7 +174,7 @@ def test_shake_goes_and_a_pan_stays():
 @pytest.mark.parametrize(("speed", "shake"), [(0, 4), (np.interp(range(COUNT), (6, 10, 14), (0, 50, 0)), 0.5)])
 def test_no_border_shows_within_the_zoom_limit(speed, shake, aspect):
     for view in [frame.side[View] for frame in run_stages(make_frames(film(speed, shake)), TrackCamera(aspect))]:
-        assert view.measure_overhang() < 1e-9 and abs(view.turn) * MOST_ZOOM > 1 - 1e-9
+        assert view.measure_overhang() < 1e-9 and abs(view.turn) * 1.15 > 1 - 1e-9
 
 
 def test_a_person_does_not_move_a_tripod():

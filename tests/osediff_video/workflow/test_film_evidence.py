@@ -98,6 +98,10 @@ CASES = {
     "flash": (lambda: expose(shoot(), 1 + (TIMES == 6) / 2), ""),
     "strobe": (lambda: expose(shoot(), 0.3 + 0.7 * (TIMES % 2)), ""),
     "coloured light": (lambda: expose(shoot(), 0.7 + 0.2 * np.sin(TIMES[:, None] / 2 + (0, 2, 4))), ""),
+    "pulsing colour of a tape": (
+        lambda: expose(shoot(), 1 + np.outer(np.resize([1, -1, 0], COUNT), (0.01, -0.01, 0.03))),
+        "deflicker?",
+    ),
     "slides": (lambda: flicker(np.stack([draw_scene(seed) for seed in TIMES])), ""),
     "snow": (lambda: add_flakes(shoot()), ""),
     "snow under a flickering lamp": (lambda: flicker(add_flakes(shoot())), "deflicker"),
@@ -118,9 +122,10 @@ def test_strong_evidence_gives_a_repair_and_doubt_a_suggestion(case):
     assert judge(make_frames()) == expected
 
 
-def test_only_lasting_shake_is_stabilized():
-    assert judge(shoot(SWAY), shoot(SWAY).repeat(3, 0)) == "stabilize"
+def test_shake_that_needs_much_zoom_is_only_suggested():
+    assert judge(shoot(SWAY), shoot(SWAY).repeat(3, 0)) == "stabilize?"
     assert judge(shoot(SWAY), shoot(SWAY), shoot()) == "stabilize?"
+    assert judge(flicker(add_spots(shoot(SWAY), 255))).endswith("stabilize?")
 
 
 def test_a_film_after_a_long_title_gets_suggestions():
@@ -150,7 +155,7 @@ def test_the_samples_get_no_hints_for_film(name, tmp_path):
         ("cases/albums/party_light.mp4", ()),
         ("cases/albums/cartoon_leaves.mp4", ()),
         ("cases/film/projector_pulse.mp4", ("remove flicker",)),
-        ("data/video/old/film_market_street_1906.mp4", ("remove flicker", "remove dirt", "stabilize")),
+        ("data/video/old/film_market_street_1906.mp4", ("remove flicker", "remove dirt")),
     ],
 )
 def test_known_files_get_their_repairs(shared, name, steps):

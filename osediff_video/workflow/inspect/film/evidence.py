@@ -24,6 +24,8 @@ PANNING_SHARE = 0.2
 COLOR_SHARE = 0.6
 COLOR_NOISE = 0.005
 """Light is coloured if its colour changes by more than this share of its brightness, and more than by a codec."""
+ZOOM_PER_DEVIATION = 0.45
+"""Percent of zoom for each thousandth of the diagonal by which the camera leaves a straight path."""
 
 
 class Run(NamedTuple):
@@ -38,6 +40,7 @@ class Signs(NamedTuple):
 
     flicker: in 8-bit code values. dirt: the share of the pictures with spots.
     shake: in thousandths of the diagonal. is_jittery: it is faster than a hand moves, like the weave of a film gate.
+    zoom: in percent, what removing the shake needs in the worst sample. color_flicker: as `Light.color`.
     """
 
     flicker: float = 0.0
@@ -46,6 +49,8 @@ class Signs(NamedTuple):
     is_jittery: bool = False
     is_monochrome: bool = False
     is_drawn: bool = False
+    zoom: float = 0.0
+    color_flicker: float = 0.0
 
 
 class Evidence(NamedTuple):
@@ -80,11 +85,23 @@ def find_signs(runs: Sequence[Run]) -> Signs:
     look = Look(*np.median([run.look for run in runs], axis=0).tolist())
     shake, is_jittery = measure_shake(runs)
     signs = Signs(shake=shake, is_jittery=is_jittery, is_monochrome=look.is_monochrome, is_drawn=look.is_drawn)
+    signs = signs._replace(zoom=max(map(estimate_zoom, runs)))
     calm = [change for run in runs for change in select_calm(run)]
     if len(calm) < LEAST_PICTURES:
         return signs
     is_panning = len(calm) < (1 - PANNING_SHARE) * sum(len(run.changes) for run in runs)
-    return signs._replace(flicker=measure_flicker(runs, is_panning), dirt=fmean(change.spots > 0 for change in calm))
+    return signs._replace(
+        flicker=measure_flicker(runs, is_panning),
+        color_flicker=find_typical(change.light.color for change in calm),
+        dirt=fmean(change.spots > 0 for change in calm),
+    )
+
+
+def estimate_zoom(run: Run) -> float:
+    path = np.cumsum([0, *(change.move.velocity + change.move.jerk for change in run.changes)])
+    steps = np.arange(len(path))
+    straight = np.polyval(np.polyfit(steps, path, 1), steps)
+    return ZOOM_PER_DEVIATION * float(np.abs(path - straight).max())
 
 
 def select_calm(run: Run) -> list[Change]:

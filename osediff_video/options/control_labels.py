@@ -1,4 +1,4 @@
-"""Word the controls and their choices for people who know no video terms. The keys are names of options."""
+"""Word the controls of the web UI for people who know no video terms. The keys are names of options."""
 
 LABELS = {
     "interpolate": "Frame rate", "prefilter": "Clean-up model", "denoise": "Noise removal", "deblur": "Sharpening",
@@ -7,7 +7,8 @@ LABELS = {
     "pix_fmt": "Colour depth", "strict": "Stop on any loss", "keep_date": "Keep file date",
     "detail_every": "Detail refresh", "deflicker": "Steady brightness", "despot": "Remove dirt",
     "stabilize": "Steady camera", "restore_color": "Restore colour", "chroma_shift": "Align colour",
-    "allow_damaged": "Accept damage",
+    "allow_damaged": "Accept damage", "max_zoom": "Zoom limit (%)", "size": "Resolution", "scale": "Resolution",
+    "temporal": "Flicker reduction", "temporal_strength": "Flicker reduction", "start_s": "From", "end_s": "To",
 }  # fmt: skip
 
 HELP = {
@@ -17,7 +18,7 @@ HELP = {
     "dehalo": "Removes the bright outlines that cameras and tape recorders add to edges.",
     "deblock": "Removes the squares and ripples of strong compression.",
     "guard": "Puts back small things that the model took for noise, such as rain and stars.",
-    "stabilize": "Removes camera shake and keeps pans. Zooms in by up to 15%. Only a video preview shows it.",
+    "stabilize": "Removes camera shake and keeps pans. Zooms in to hide the borders. Only a video preview shows it.",
     "restore_color": "Corrects faded colour, a colour cast and grey blacks. 0 is off.",
     "force_color": "Restores colour also where it does not look faded, as in sepia or lamplight.",
     "faces": "Redraws blurred faces, which can change a likeness. Download faces under Browse first.",
