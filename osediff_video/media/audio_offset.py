@@ -152,7 +152,7 @@ def stamped_samples(path: Path, index: int | None, from_s: Fraction | None = Non
 
 
 def downmix(packets: Iterable[Packet]) -> Iterator[Piece]:
-    """Yield mono pieces. After a change of form they are NaN: joined recordings overlap there, and are checked apart."""
+    """Yield mono pieces; NaN after a change of form, where joined recordings overlap and are checked apart."""
     decoder = AudioDecoder()
     frames = (frame for packet in packets for frame in decoder.decode(packet))
     for changes, (_, run) in enumerate(itertools.groupby(frames, describe_form)):
