@@ -137,7 +137,8 @@ class Planner:
         target = shorten_name(usual.with_name(name))
         if not self.folders.serves(target.resolve()):
             raise OutputError(f"{target.parent}: is a link out of the folders of this web UI")
-        request = replace(request, target=str(target), is_image=is_image, is_named=target != usual)
+        is_named = bool(stem or suffix) and not target == usual == item.target
+        request = replace(request, target=str(target), is_image=is_image, is_named=is_named)
         return request if stem else self.names.choose_target(request)
 
     def locate(self, target: Path, output: Path | None = None) -> str:

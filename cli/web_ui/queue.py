@@ -377,6 +377,7 @@ class Queue:
             with logging_errors():
                 entry.frames = frames_of(entry.request) if entry.state in OPEN else None
             self.entries[entry.number] = entry
+        self.memory.store_outputs(entry.request.restore_into for entry in reversed(self.listed()))
 
     def _save(self, entry: Entry) -> None:
         if self.entries.get(entry.number) is entry:  # else it was removed

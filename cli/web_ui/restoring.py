@@ -109,7 +109,9 @@ class Start:
     def check(self, request: Request) -> Request | None:
         """Return a request to queue and note its conflict; None if nothing is to be done. Raises OseDiffError."""
         rival = self.open_jobs.get(request.target)
-        if self.is_queued(request) or (rival and rival.request.settings_key == request.settings_key):
+        if rival and rival.request.settings_key == request.settings_key:
+            raise OutputError(f"{Path(request.target).name}: is in the queue already")
+        if self.is_queued(request):
             raise OutputError(f"{Path(request.source).name}: is in the queue already")
         if rival:
             self.note_conflict(request, Path(request.target), IN_QUEUE)

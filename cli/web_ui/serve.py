@@ -179,7 +179,6 @@ def working(folders: Folders, work: Work) -> Iterator[tuple[Actions, Views]]:
     take_over(folders, place)
     estimates = Estimates()
     queue = Queue(place, work)
-    queue.memory.store_outputs(entry.request.restore_into for entry in reversed(queue.listed()))
     if folders.is_personal:
         folders = add_earlier_places(folders, queue)
     with queue, keeping_views(place.name) as views:

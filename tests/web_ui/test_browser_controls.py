@@ -143,7 +143,7 @@ def test_a_new_option_field_gets_a_control(chromium, films, tmp_path, monkeypatc
         button(page, "Cancel clip.mp4").click()
         unfold(page, "restoration")
         control(page, "Flicker reduction").fill("0")
-        shown_in(page.locator("[id='reason-options.glitter']"), "No effect while Flicker reduction is 0.")
+        shown_in(page.locator("[id='reason-options.glitter']"), "No effect while “Flicker reduction” is 0.")
 
 
 def test_the_source_follows_a_result_in_slow_motion(page):

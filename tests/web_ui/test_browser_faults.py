@@ -49,8 +49,7 @@ def test_wrong_settings_are_reported_beside_the_button(page):
     control(page, "Resolution").select_option(label="Custom")
     page.get_by_label("Custom resolution").fill("9x")
     page.get_by_label("Custom resolution").press("Tab")
-    shown_in(page.locator("#answer"), "scale must be from 1 to 8")
-    shown_in(page.locator("#answer"), 'scale is "Resolution"')
+    shown_in(page.locator("#answer"), "Resolution must be from 1 to 8")
     assert 0 < page.locator("#preview").bounding_box()["y"] - page.locator("#answer").bounding_box()["y"] < 100
     assert page.locator("#restore").is_disabled()
     control(page, "Resolution").select_option("x2")

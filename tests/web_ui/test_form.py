@@ -119,7 +119,7 @@ def test_what_the_codec_or_the_source_lacks_is_disabled_and_left_out(actions):
     )
     assert facts["disabled"].keys() == {"crf", *(f"options.{name}" for name in options)}
     assert "--crf" not in facts["command"] and not facts["warnings"] and facts["model"] == "lite-x2"
-    disabled = actions.check(controls_from({"model": "lite", "strength": 0}))["disabled"]
+    disabled = actions.check({"model": "lite", "strength": 0})["disabled"]
     assert disabled.keys() == {
         "options.adaptive",
         "options.fidelity",

@@ -106,4 +106,4 @@ def test_a_queued_file_is_queued_again_only_for_another_folder(tmp_path):
     planner = Planner(Actions(make_folders((tmp_path,), None, tmp_path / "uploads"), Queue(tmp_path / "queue", print)))
     files = [{"source": "in.mkv", "controls": {"folder": folder}} for folder in ("", "", "other")]
     errors = [Start(planner, "ask").add([file])["errors"] for file in files]
-    assert errors == [[], ["in.mkv: is in the queue already"], []]
+    assert errors == [[], ["in.mp4: is in the queue already"], []]

@@ -102,7 +102,8 @@ class Restorer:
         if item.is_named or item.target is None or item.target.suffix.lower() != ".mp4":
             return item
         suffix = self.container or choose_container(item.source, self.asked)
-        return item if suffix == ".mp4" else replace(item, target=shorten_name(item.target.with_suffix(suffix)))
+        target = item.target if suffix == ".mp4" else item.target.with_suffix(suffix)
+        return replace(item, target=shorten_name(target))
 
     @check_arguments
     def check(self, item: RestoreItem) -> RestoreItem:
