@@ -218,6 +218,8 @@ def plan_stream(stream: Stream, target: str, has_chapters: bool) -> StreamPlan:
         return StreamPlan(stream.index, kind, codec, action, to, reason, remedy)
 
     remedy = "write to .mkv to keep it" if target != "matroska" and accepts("matroska", stream) else ""
+    if codec == "dvd_nav_packet":
+        return planned("rewrite", reason="a disc's index, in place of which the result has its own")
     if target == "gif" and kind in ("audio", "subtitle") and plan_stream(stream, "matroska", False).action != "drop":
         return planned("extract", reason="GIF holds video only")
     if target == "gif":

@@ -44,6 +44,17 @@ def test_an_upload_that_breaks_off_is_reported(page, films):
     assert page.locator("#files li").count() == 0
 
 
+def test_a_dropped_folder_names_the_button_for_it_and_close_all_clears_that(page, films):
+    open_source(page, "clip.mp4")
+    session = page.context.new_cdp_session(page)
+    data = {"items": [], "files": [str(films)], "dragOperationsMask": 1}
+    for kind in ("dragEnter", "dragOver", "drop"):
+        session.send("Input.dispatchDragEvent", {"type": kind, "x": 600, "y": 300, "data": data})
+    shown_in(page.locator("#notice"), "For a folder, click Open folder")
+    button(page, "Close all").click()
+    assert page.locator("#notice").is_hidden()
+
+
 def test_wrong_settings_are_reported_beside_the_button(page):
     open_source(page, "clip.mp4")
     control(page, "Resolution").select_option(label="Custom")

@@ -96,6 +96,9 @@ def test_a_model_is_downloaded_compared_and_chosen(chromium, tmp_path, monkeypat
             page.locator("#view").get_by_label("Use tiny").click()
             shown_in(page.locator("#model-about"), "What tiny is for.")
             assert page.locator("#stale").is_hidden()
+            assert page.locator("#view").get_by_label("Use tiny").inner_text() == "In use"
+            button(page, "Close comparison").click()
+            assert page.locator("#view .caption").count() == 0
             assert page.locator("[name=model] option:checked").inner_text() == "What tiny is for (tiny)"
             page.locator("[name=model]").select_option(label="Best")
             shown_in(page.locator("#model-about"), "The chain.")

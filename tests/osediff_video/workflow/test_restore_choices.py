@@ -1,7 +1,6 @@
 """`restore` cuts away no picture unasked, leaves open what a preset omits, and can keep all of its source."""
 
 from contextlib import suppress
-from pathlib import Path
 
 import av
 import numpy as np
@@ -28,8 +27,6 @@ from tests.support.pans import scene, view
 
 pytestmark = pytest.mark.integration
 
-VIDEOS = Path(__file__).parents[4] / "shared/data/video"
-needs_shared = pytest.mark.skipif(not VIDEOS.is_dir(), reason="needs ../shared")
 PLAIN = {"model": "none", "settings": {"scale": 1}}
 
 
@@ -38,7 +35,6 @@ def plan(source, tmp_path, **arguments):
     return item
 
 
-@needs_shared
 @pytest.mark.parametrize(
     ("name", "is_automatic"),
     [
@@ -47,19 +43,18 @@ def plan(source, tmp_path, **arguments):
         ("real/home_dog_walk.mp4", False),
     ],
 )
-def test_only_film_that_needs_little_zoom_is_stabilized_unasked(tmp_path, name, is_automatic):
-    item = plan(VIDEOS / name, tmp_path)
+def test_only_film_that_needs_little_zoom_is_stabilized_unasked(shared, tmp_path, name, is_automatic):
+    item = plan(shared / "data/video" / name, tmp_path)
     assert item.settings["stabilize"] == is_automatic != ("--stabilize" in dict(item.suggestions))
     assert item.settings.get("max_zoom") == (3 if is_automatic else None)
-    assert "max_zoom" not in plan(VIDEOS / name, tmp_path, settings={"stabilize": True}).settings
-    assert not plan(VIDEOS / name, tmp_path, settings={"crop": "64x64+0+0"}).settings["stabilize"]
+    assert "max_zoom" not in plan(shared / "data/video" / name, tmp_path, settings={"stabilize": True}).settings
+    assert not plan(shared / "data/video" / name, tmp_path, settings={"crop": "64x64+0+0"}).settings["stabilize"]
     for preset in ("archive", "film-scan"):
-        assert plan(VIDEOS / name, tmp_path, preset=preset).findings[1:] == ()
+        assert plan(shared / "data/video" / name, tmp_path, preset=preset).findings[1:] == ()
 
 
-@needs_shared
-def test_film_is_not_doubted_to_be_film(tmp_path):
-    item = plan(VIDEOS / "real/film_holland.mp4", tmp_path)
+def test_film_is_not_doubted_to_be_film(shared, tmp_path):
+    item = plan(shared / "data/video" / "real/film_holland.mp4", tmp_path)
     assert item.findings[0] == "old film" and dict(item.suggestions)["--despot"] == "the film may have dirt"
 
 
@@ -99,6 +94,10 @@ def test_the_container_holds_the_source(tmp_path, name, codec, words, made):
     with av.open(tmp_path / "restored" / made) as result, av.open(source) as original:
         assert result.streams.video[0].format.name in ("yuv422p10le", "yuv444p10le")
         assert result.streams.audio[0].codec.name == original.streams.audio[0].codec.name
+
+
+def test_the_index_of_a_disc_is_no_loss(shared, tmp_path):
+    assert plan(shared / "cases/seen/dvd_subtitles.vob", tmp_path, preset="archive").state == "planned"
 
 
 def test_another_format_is_another_result(tmp_path):
