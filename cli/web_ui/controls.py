@@ -65,11 +65,11 @@ class Resolved:
     """
 
     def __init__(self, sent: Mapping[str, Any]) -> None:
-        name = sent.get("preset") or NO_PRESET
-        preset = find_preset(name)
+        listed = sent.get("preset") or NO_PRESET
+        preset = find_preset(listed)
         self.base = preset.video.from_preset or NO_PRESET
-        self.is_saved = name.startswith(SAVED)
-        self.usual = settings_of(preset) | {"container": "", "image_format": "", "preset": name}
+        self.is_saved = listed.startswith(SAVED)
+        self.usual = settings_of(preset) | {"container": "", "image_format": "", "preset": listed}
         if not self.is_saved:
             self.usual["model"] = "auto"  # the plan names the model that this stands for
         own = {name: value for name, value in sent.items() if value is not None and not self._leaves_open(name, value)}

@@ -67,10 +67,9 @@ def choose_for_video(source: Path, target: Path, asked: Settings, restart: bool 
 
     preset = choose_preset(opened.info, verdict, is_interlaced)
     repairs = choose_repairs(stored, verdict, asked)
-    chosen = settings.complete(repairs, preset)
-    resumed = recall_choices(settings, begun.manifest.settings) if begun else chosen
-    settings = chosen
-    if (resumed.video, resumed.encoding) != (chosen.video, chosen.encoding):
+    resumed = recall_choices(settings, begun.manifest.settings) if begun else None
+    settings = settings.complete(repairs, preset)
+    if resumed and (resumed.video, resumed.encoding) != (settings.video, settings.encoding):
         notes.append("it goes on with the repairs that it was started with; --restart chooses them anew")
         settings = resumed
     suggestions = [*looks, *verdict.advise(settings.video).values()]
@@ -154,10 +153,11 @@ def choose_format(info: VideoInfo, target: Path, asked: Settings) -> dict[str, A
     values: dict[str, Any] = {"keep_date": True}
     if sd_aspects(info):
         values["aspect"] = AUTO_ASPECT
-    is_for_tv = target.suffix.lower() in (".mp4", ".m4v") and (asked.encoding.tv or not asked.names("tv"))
+    is_mp4 = target.suffix.lower() in (".mp4", ".m4v")
+    is_for_tv = is_mp4 and (asked.encoding.tv or not asked.names("tv"))
     if asked.video.strict and not is_for_tv and not asked.names("codec") and not info.alpha:
         values |= keep_chroma(info)
-    if target.suffix.lower() not in (".mp4", ".m4v"):
+    if not is_mp4:
         return values
     values["tv"] = True
     if asked.video.strict:  # the conversions below are lossy
