@@ -158,7 +158,7 @@ class Planner:
         request = self.name_result(request, file, self._find(request))
         item, _ = plan_request(request)
         if item.state != "planned":
-            has_subject = Path(item.summary).is_absolute()
+            has_subject = item.summary.startswith("--") or Path(item.summary).is_absolute()
             raise OutputError(item.summary if has_subject else f"{item.source.name}: {item.summary}")
         task = create_restorer(request, redoes=True).build_task(item)
         if task.is_image:

@@ -82,7 +82,7 @@ SHARED = {
     "--pix-fmt": Row(["--pix-fmt", "yuv444p"], {f"{ENCODING}.pix_fmt": "yuv444p"}),
     "--encoder-option": Row(["--encoder-option", "g=2"], {f"{ENCODING}.options": {"g": "2"}}),
     "--overwrite": Row(["--overwrite"], {"run.overwrite": True}),
-    "--output": Row(["--output", "OTHER.mkv"], {"run.target": Path("OTHER.mkv"), "run.keeps_private": False}),
+    "--output": Row(["--output", "OTHER.mkv"], {"run.target": Path("OTHER.mkv")}),
     "--restart": Row(["--restart"], {"run.restart": True}),
     "--at": Row(["--at", "0.5"], {"run.at_s": Fraction(1, 2)}),
     "--seconds": Row(["--seconds", "2.5"], {"run.seconds": Fraction(5, 2)}),
@@ -167,6 +167,7 @@ def test_every_shared_option_reaches_the_library(command, monkeypatch):
         changed = difference(before, after)
         if command in ("upscale", "plan"):  # what is planned has the same scale
             assert changed.pop("run.scale", None) == changed.get(f"{MODEL_CALL}.scale")
+            assert changed.pop("run.keeps_private", True) == (option != "--output")
         for name in ("scale", "size"):  # part of the default name
             if option == f"--{name}":
                 changed.pop("run.target", None)
@@ -299,6 +300,7 @@ def test_every_option_of_watch_reaches_the_library(monkeypatch):
         if option in ("--scale", "--size"):  # part of the name
             assert changed.pop("run.target") != before["run.target"]
             assert changed.pop("run.scale", None) == changed.get(f"{MODEL_CALL}.scale")
+            assert changed.pop("run.keeps_private", True) == (option != "--output")
             changed.pop(f"{MODEL_CALL}.scale") if option == "--size" and f"{MODEL_CALL}.scale" in changed else None
         assert changed == SHARED[option].changes, option
     assert call("--output", "ELSE")["run.target"] == Path("ELSE/in_x2.mkv")
@@ -341,6 +343,9 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
             identity, progress, generative, options = "lite 0123456789abcdef", None, False, UpscaleOptions()
             prefilter, guarded, name = None, False, "lite"
             report = print
+
+            def with_damage_sample(self, _):
+                return self
 
             def for_factor(self, _):
                 return self

@@ -339,7 +339,9 @@ def test_results_keep_their_names_when_sources_come_and_go(family):
 
 @pytest.mark.integration
 def test_a_codec_that_mp4_cannot_hold_fails_in_the_plan(family):
-    item = plan_file(write_clip(family / "a.mp4"), settings={"codec": "prores"})
+    source = write_clip(family / "a.mp4")
+    assert plan_file(source, settings={"codec": "prores"}).target.name == "a.mov"
+    item = plan_file(source, settings={"codec": "prores"}, format="mp4")
     assert item.state == "failed"
     assert "--codec" in item.summary
 

@@ -69,7 +69,7 @@ def test_the_report_redoes_exactly_the_result_above_its_command(family, monkeypa
     suggest_in_records([["--scale 2", "a reason"]])
     page = Restorer("out").write_page().read_text()
     unfolded = re.sub('<details class="command">.*?</details>', "", page)
-    assert "Try “Scale: 2”" in unfolded
+    assert "Try “Resolution: 2”" in unfolded
     assert "<code>" not in unfolded
     before = read_files("*a*.??g")
     commands = re.findall("<code>osediff-video (restore .*?)</code>", page)

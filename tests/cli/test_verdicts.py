@@ -1,6 +1,7 @@
 """Every front end gives the same verdict on a model and its options, before any weights are loaded."""
 
 import shutil
+import tempfile
 from dataclasses import replace
 from fractions import Fraction
 from functools import partial
@@ -18,6 +19,7 @@ from cli.web_ui.controls import controls_from
 from cli.web_ui.folders import Folders
 from cli.web_ui.form import control_name, offered_options
 from cli.web_ui.planning import Planner as WebPlanner
+from cli.web_ui.queue import Queue
 from image_core.bundle import write_config
 from image_core.device.memory import Planner
 from image_core.kinds import KINDS
@@ -174,7 +176,8 @@ def check_web_ui(model, settings, refusal, notes):
     if not settings.keys() <= offered_options().keys() - {"temporal"}:  # which only a preset sets
         return
     [(name, value)] = settings.items()
-    actions = Actions(Folders((Path.cwd(), Path(model).absolute().parent), Path.cwd(), Path.cwd() / "uploads"), None)
+    folders = Folders((Path.cwd(), Path(model).absolute().parent), Path.cwd(), Path.cwd() / "uploads")
+    actions = Actions(folders, Queue(Path(tempfile.mkdtemp(dir=".")), print))
     controls = {"model": install(model), "size": "x2", "name": "out.mkv", control_name(name): value}
     file = {"source": "in.mkv", "controls": controls}
     for look in (lambda: actions.look("in.mkv", controls_from(controls)), lambda: WebPlanner(actions).look(file)):

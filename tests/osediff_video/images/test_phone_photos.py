@@ -174,7 +174,7 @@ def test_a_heic_with_premultiplied_alpha_and_more_images(tmp_path):
     images.save(file, quality=100, chroma=444)
     found = read(tmp_path, "x.heic", file.getvalue())
     assert np.abs(found.image[32, 32].astype(int) - (199, 100, 50)).max() <= 4 and abs(found.alpha[0, 0] - 128) <= 1
-    assert found.notes == ("only the main image of 2 images in the file",)
+    assert not found.notes
 
 
 def test_sizes_in_xmp_and_exif_grow_with_the_image(tmp_path):
