@@ -1,7 +1,6 @@
 """Define the command `osediff-video eval`."""
 
 import json
-from itertools import zip_longest
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -10,13 +9,21 @@ import click
 from cli.help import OUTPUT, command, option
 from cli.printing import say, write
 from osediff_video.files.suffixes import is_image
+from osediff_video.metrics.names import METRICS
 
 if TYPE_CHECKING:
     from osediff_video.flow.estimate import Estimator
     from osediff_video.metrics.image import Scorers
     from osediff_video.metrics.table import Table
 
-METRICS = "Metrics"
+GROUP = "Metrics"
+
+
+def parse_metrics(ctx: click.Context, parameter: click.Parameter, text: str | None) -> tuple[str, ...]:
+    """Return the names in a list with commas. Raises BadParameter."""
+    if text is None:
+        return METRICS
+    return tuple(click.Choice(METRICS).convert(name.strip().lower(), parameter, ctx) for name in text.split(","))
 
 
 @command("eval")
@@ -32,25 +39,32 @@ METRICS = "Metrics"
     help="Table to write, one line per image.",
 )
 @option(OUTPUT, "--overwrite", is_flag=True, help="Replace an existing FILE.")
-@option(METRICS, "--paper", is_flag=True, help="Score the columns of the OSEDiff paper whose weights are installed.")
 @option(
-    METRICS,
+    GROUP,
+    "--metrics",
+    callback=parse_metrics,
+    metavar="NAME,...",
+    help=f"Built-in metrics to compute, out of {', '.join(METRICS)}.  [default: all]",
+)
+@option(GROUP, "--paper", is_flag=True, help="Score the columns of the OSEDiff paper whose weights are installed.")
+@option(
+    GROUP,
     "--also",
     multiple=True,
     metavar="NAME",
     help="Metric of pyiqa, such as niqe, musiq or fid; repeatable.",
 )
-@option(METRICS, "--text", is_flag=True, help="Score how much of the text in REFERENCE is still readable in RESULT.")
+@option(GROUP, "--text", is_flag=True, help="Score how much of the text in REFERENCE is still readable in RESULT.")
 @option(
-    METRICS,
+    GROUP,
     "--lpips",
     type=click.Path(path_type=Path),
     metavar="FILE",
     help="ImageNet weights of AlexNet for LPIPS and tLP.  [default: those in torch's cache]",
 )
-@option(METRICS, "--niqe", type=click.Path(path_type=Path), metavar="FILE", help="Parameters of NIQE, .mat or .npz.")
+@option(GROUP, "--niqe", type=click.Path(path_type=Path), metavar="FILE", help="Parameters of NIQE, .mat or .npz.")
 @option(
-    METRICS,
+    GROUP,
     "--flow",
     default="dis",
     show_default=True,
@@ -63,6 +77,7 @@ def eval(
     lpips: Path | None,
     niqe: Path | None,
     also: tuple[str, ...],
+    metrics: tuple[str, ...],
     paper: bool,
     text: bool,
     flow: str,
@@ -77,11 +92,15 @@ def eval(
     if table_file is not None:
         check_table(table_file, overwrite)
 
-    from osediff_video.metrics.table import PAPER, PYIQA, find_scorers
+    from osediff_video.metrics.table import PAPER, PYIQA, add_frechet, find_scorers
 
     names = list(dict.fromkeys([*also, *(PYIQA if paper else ()), *(("niqe",) if niqe else ())]))
-    scorers, missing = find_scorers([name for name in names if name != "fid"], lpips, niqe, strict=not paper, text=text)
-    table = score(result, reference, scorers, flow, with_fid="fid" in names, strict=not paper)
+    with_lpips = "lpips" in metrics or "tlp" in metrics
+    of_pairs = [name for name in names if name != "fid"]
+    scorers, missing = find_scorers(of_pairs, lpips, niqe, strict=not paper, text=text, with_lpips=with_lpips)
+    table = score(result, reference, scorers, flow, [name for name in metrics if name in PAPER or not paper])
+    if "fid" in names:
+        add_frechet(table, result, reference, strict=not paper)
     table.missing = missing | table.missing
     if paper:
         table = table.only([*PAPER, *(name for name in also if name not in PAPER), *(["text"] if text else [])])
@@ -96,20 +115,17 @@ def eval(
     tell(table, as_json)
 
 
-def score(result: Path, reference: Path, scorers: "Scorers", flow: str, *, with_fid: bool, strict: bool) -> "Table":
+def score(result: Path, reference: Path, scorers: "Scorers", flow: str, names: list[str]) -> "Table":
     """Score two images, two folders or two videos. Raises ImageError or MediaError."""
-    from osediff_video.metrics.table import Table, add_frechet, score_folders, score_pair
+    from osediff_video.metrics.files import score_videos
+    from osediff_video.metrics.table import Table, score_folders, score_pair
 
     if is_image(result) and result.is_file():
-        row = score_pair(result, reference, scorers)
-        table = Table({result.name: row}, dict(row))
-    elif result.is_dir() and reference.is_dir():
-        table = score_folders(result, reference, scorers)
-    else:
-        table = Table({}, score_videos(result, reference, scorers, find_estimator(flow)))
-    if with_fid:
-        add_frechet(table, result, reference, strict)
-    return table
+        row = score_pair(result, reference, scorers, names)
+        return Table({result.name: row}, dict(row))
+    if result.is_dir() and reference.is_dir():
+        return score_folders(result, reference, scorers, names)
+    return Table({}, score_videos(result, reference, scorers, find_estimator(flow), names, say))
 
 
 def tell(table: "Table", as_json: bool) -> None:
@@ -142,33 +158,11 @@ def check_table(path: Path, overwrite: bool) -> None:
 
 
 def find_estimator(flow: str) -> "Estimator":
-    from osediff_video.flow.raft import load_raft
     from osediff_video.metrics.video import dense_flow
 
-    return dense_flow if flow == "dis" else load_raft(Path(flow))
+    if flow == "dis":
+        return dense_flow
 
+    from osediff_video.flow.raft import load_raft  # imports torch
 
-def score_videos(result: Path, reference: Path, scorers: "Scorers", estimate: "Estimator") -> dict[str, float]:
-    from image_core.errors import MediaError
-    from image_core.images import to_eight_bit
-    from osediff_video.metrics.video import VideoScores
-    from osediff_video.metrics.vmaf import Vmaf, luma_of
-    from osediff_video.options.video import VideoOptions
-    from osediff_video.shots.cuts import mark_cuts
-    from osediff_video.sources.open import open_source
-
-    sources = [open_source(path, VideoOptions())[0] for path in (result, reference)]
-    a, b = (source.info for source in sources)
-    if (a.width, a.height) != (b.width, b.height):
-        raise MediaError(
-            f"{result}: {a.width} x {a.height}, but {reference} is {b.width} x {b.height}; expected one size"
-        )
-    scores, vmaf = VideoScores(estimate, scorers), Vmaf()
-    for count, (ours, theirs) in enumerate(zip_longest(sources[0].frames(), mark_cuts(sources[1].frames()))):
-        if ours is None or theirs is None:
-            longer, shorter = (result, reference) if theirs is None else (reference, result)
-            say(f"note: {shorter} ends after {count} frames, {longer} is longer; the rest was not compared")
-            break
-        scores.add(to_eight_bit(ours.image), to_eight_bit(theirs.image), theirs.cut)
-        vmaf.add(luma_of(ours), luma_of(theirs))
-    return scores.means() | vmaf.means()
+    return load_raft(Path(flow))

@@ -3,15 +3,24 @@
 Videos: see `osediff_video.metrics.video`.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
+from typing import Any, cast
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from osediff_video.metrics.names import METRICS
 from osediff_video.types import ImageArray
 
 Luma = NDArray[np.float64]
+Floats = NDArray[np.float32]
+
+GRADIENTS = frozenset({"gradient", "gradient_kept", "edges"})
+MOST_THREADS = 8  # each holds several images as floats
+MID_GREY = 128
+SSIM_C1 = (0.01 * 255) ** 2
+SSIM_C2 = (0.03 * 255) ** 2
 
 Scorers = dict[str, Callable[[ImageArray, ImageArray], float]]
 """By name, what a network says of a result and its reference."""
@@ -42,24 +51,26 @@ def ssim(a: Luma, b: Luma) -> float:
 
     An 11 x 11 Gaussian of sigma 1.5, valid region only, on rounded luma.
     """
-    a, b = np.rint(a), np.rint(b)
+    x, y = ((np.rint(plane) - MID_GREY).astype(np.float32) for plane in (a, b))  # small squares keep their precision
     window = cv2.getGaussianKernel(11, 1.5)
 
-    def mean(x: Luma) -> Luma:
-        return cv2.sepFilter2D(x, cv2.CV_64F, window, window)[5:-5, 5:-5]
+    def mean(plane: Floats) -> Floats:
+        return cast(Floats, cv2.sepFilter2D(plane, cv2.CV_32F, window, window)[5:-5, 5:-5])
 
-    c1, c2 = (0.01 * 255) ** 2, (0.03 * 255) ** 2
-    mean_a, mean_b = mean(a), mean(b)
-    variance_a, variance_b = mean(a * a) - mean_a**2, mean(b * b) - mean_b**2
-    covariance = mean(a * b) - mean_a * mean_b
-    brightness = (2 * mean_a * mean_b + c1) / (mean_a**2 + mean_b**2 + c1)
-    contrast = (2 * covariance + c2) / (variance_a + variance_b + c2)
-    return float((brightness * np.maximum(contrast, 0)).mean())  # pyiqa lets no pixel count against the rest
+    # both terms are 1 for equal images, less a share that depends on the difference
+    mean_x = mean(x)
+    mean_y = mean(y)
+    squared_difference = np.square(mean_x - mean_y)
+    variances = mean(x * x + y * y) - np.square(mean_x) - np.square(mean_y)
+    difference_variance = mean(np.square(x - y)) - squared_difference
+    brightness = 1 - squared_difference / (np.square(mean_x + MID_GREY) + np.square(mean_y + MID_GREY) + SSIM_C1)
+    contrast = 1 - difference_variance / (variances + SSIM_C2)
+    return float((brightness * np.maximum(contrast, 0)).mean(dtype=np.float64))  # as pyiqa, no pixel counts against
 
 
 def gradient(a: Luma) -> float:
     """Return the mean gradient magnitude of forward differences."""
-    return float(np.hypot(np.diff(a, axis=0)[:, :-1], np.diff(a, axis=1)[:-1]).mean())
+    return float(measure_length(np.diff(a, axis=0)[:, :-1], np.diff(a, axis=1)[:-1]).mean())
 
 
 def grid(a: Luma) -> float:
@@ -69,35 +80,61 @@ def grid(a: Luma) -> float:
     return float(by_phase.std() / by_phase.mean())
 
 
-def gradients(image: ImageArray) -> NDArray[np.float64]:
-    """Return the central differences of the luma, (H, W, 2)."""
-    return np.stack([np.gradient(luma(image), axis=axis) for axis in (0, 1)], -1)
+def measure_length(first: NDArray[Any], second: NDArray[Any]) -> NDArray[Any]:
+    """Return the length of vectors, several times faster than `np.hypot`."""
+    return cast(NDArray[Any], np.sqrt(first * first + second * second))
+
+
+def find_slopes(a: Luma) -> list[Luma]:
+    """Return the central differences along both axes."""
+    return [np.gradient(a, axis=axis) for axis in (0, 1)]
 
 
 def gradient_kept(result: ImageArray, reference: ImageArray) -> float:
-    a, b = gradients(result), gradients(reference)
-    return float((a * b).sum() / max((b * b).sum(), 1e-12))
+    return compare_gradients(find_slopes(luma(result)), find_slopes(luma(reference)))
 
 
 def edges_kept(result: ImageArray, reference: ImageArray) -> float | None:
     """Return how much of the reference's edge strength the result has; None where the reference has no edges."""
-    a, b = (np.hypot(*np.moveaxis(gradients(image), -1, 0)) for image in (result, reference))
+    return compare_edges(find_slopes(luma(result)), find_slopes(luma(reference)))
+
+
+def compare_gradients(result: Sequence[Luma], reference: Sequence[Luma]) -> float:
+    shared = sum((a * b).sum() for a, b in zip(result, reference, strict=True))
+    return float(shared / max(sum(np.square(b).sum() for b in reference), 1e-12))
+
+
+def compare_edges(result: Sequence[Luma], reference: Sequence[Luma]) -> float | None:
+    a, b = measure_length(*result), measure_length(*reference)
     strong = (b > 0) & (b >= np.quantile(b, 0.9))
     return float(a[strong].mean() / b[strong].mean()) if strong.any() else None
 
 
-def image_scores(result: ImageArray, reference: ImageArray, scorers: Scorers | None = None) -> dict[str, float]:
-    """Return every score defined for images of this size. scorers: further ones, which return NaN where undefined."""
+def image_scores(
+    result: ImageArray, reference: ImageArray, scorers: Scorers | None = None, names: Collection[str] = METRICS
+) -> dict[str, float]:
+    """Return the scores that are defined for images of this size.
+
+    scorers: further ones, which return NaN where undefined. names: the built-in ones to compute.
+    """
     a, b = luma(result), luma(reference)
-    scores = {"psnr_y": psnr(a, b)}
-    if min(a.shape) >= 2 and (own := gradient(b)) > 0:
-        scores |= {"gradient": gradient(a) / own, "gradient_kept": gradient_kept(result, reference)}
-        if (edges := edges_kept(result, reference)) is not None:
-            scores["edges"] = edges
-    if min(a.shape) >= 11:
+    scores = {"psnr_y": psnr(a, b)} if "psnr_y" in names else {}
+    if not GRADIENTS.isdisjoint(names) and min(a.shape) >= 2:
+        scores |= {name: score for name, score in score_gradients(a, b).items() if name in names}
+    if "ssim_y" in names and min(a.shape) >= 11:
         scores["ssim_y"] = ssim(a, b)
     scores |= {name: score(result, reference) for name, score in (scorers or {}).items()}
     return {name: score for name, score in scores.items() if not np.isnan(score)}
+
+
+def score_gradients(a: Luma, b: Luma) -> dict[str, float]:
+    """Return nothing for a flat reference."""
+    if not (own := gradient(b)):
+        return {}
+    slopes = find_slopes(a), find_slopes(b)
+    scores = {"gradient": gradient(a) / own, "gradient_kept": compare_gradients(*slopes)}
+    edges = compare_edges(*slopes)
+    return scores if edges is None else scores | {"edges": edges}
 
 
 def mean_scores(rows: Sequence[dict[str, float]]) -> dict[str, float]:

@@ -14,8 +14,7 @@ from image_core.device.installation import import_complaint
 from image_core.errors import CheckpointError, ImageError, ModelNotFoundError
 from image_core.images import to_tensor
 from image_core.networks.perceptual import LPIPS_LEAST_SIDE_PX, load_lpips
-from osediff_video.files.suffixes import is_image
-from osediff_video.files.system_files import is_litter
+from osediff_video.metrics.folders import list_images
 from osediff_video.types import ImageArray
 
 
@@ -106,8 +105,3 @@ def frechet_distance(result: Path, reference: Path) -> float:
     metric = pyiqa_metric("fid", {})
     with redirect_stdout(sys.stderr):
         return float(metric(str(result), str(reference), num_workers=0, batch_size=4, verbose=False))
-
-
-def list_images(folder: Path) -> list[Path]:
-    """Return the images of a folder, sorted."""
-    return sorted(path for path in folder.iterdir() if is_image(path) and not is_litter(path.name))

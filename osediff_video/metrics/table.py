@@ -3,17 +3,20 @@
 import csv
 import io
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 
+from image_core.device.processor import default_threads
 from image_core.errors import CheckpointError, ImageError, ModelNotFoundError
 from image_core.images import to_eight_bit
 from osediff_video.images.image_file import read_image
-from osediff_video.metrics.image import DEFINITIONS, Scorers, image_scores, mean_scores
-from osediff_video.metrics.networks import frechet_distance, list_images, lpips_distance, pyiqa_score
+from osediff_video.metrics.folders import list_images
+from osediff_video.metrics.image import DEFINITIONS, MOST_THREADS, Scorers, image_scores, mean_scores
+from osediff_video.metrics.names import METRICS
 from osediff_video.metrics.text import text_kept
+from osediff_video.prefetch import parallel_map
 
 PAPER = ("psnr_y", "ssim_y", "lpips", "dists", "fid", "niqe", "musiq", "maniqa-pipal", "clipiqa")
 """Columns of the paper's table, in its order. The first two are computed here, the others by lpips or pyiqa."""
@@ -68,10 +71,12 @@ def find_scorers(
     niqe: Path | None = None,
     strict: bool = True,
     text: bool = False,
+    with_lpips: bool = True,
 ) -> tuple[Scorers, dict[str, str]]:
     """Return the networks that score a pair of images, by name; and why others cannot, by name.
 
-    LPIPS is there if its weights are. also: metrics of pyiqa. lpips, niqe: files with weights.
+    With `with_lpips`, LPIPS is there if its weights are.
+    also: metrics of pyiqa. lpips, niqe: files with weights.
     strict: one of `also` that cannot be had is an error, CheckpointError or ModelNotFoundError. text: how much of what
     is written is readable too; an error without the extra `ocr`.
     """
@@ -86,7 +91,10 @@ def find_scorers(
                 raise
             missing[name] = str(error)
 
-    put("lpips", partial(lpips_distance, lpips), lpips is not None)
+    if with_lpips or also:
+        from osediff_video.metrics.networks import lpips_distance, pyiqa_score  # imports torch
+    if with_lpips:
+        put("lpips", partial(lpips_distance, lpips), lpips is not None)
     if text:
         put("text", text_kept, True)
     for name in also:
@@ -95,14 +103,14 @@ def find_scorers(
     return scorers, missing
 
 
-def score_pair(result: Path, reference: Path, scorers: Scorers) -> dict[str, float]:
+def score_pair(result: Path, reference: Path, scorers: Scorers, names: Collection[str] = METRICS) -> dict[str, float]:
     """Score one pair of files. Raises ImageError for images that cannot be read or differ in size."""
     a, b = (read_image(path).image for path in (result, reference))
     if a.shape != b.shape:
         raise ImageError(
             f"{result}: {a.shape[1]} x {a.shape[0]}, but {reference} is {b.shape[1]} x {b.shape[0]}; expected one size"
         )
-    return image_scores(to_eight_bit(a), to_eight_bit(b), scorers)
+    return image_scores(to_eight_bit(a), to_eight_bit(b), scorers, names)
 
 
 def by_name(folder: Path, paths: Sequence[Path], stems: set[str]) -> dict[str, Path]:
@@ -121,7 +129,7 @@ def by_name(folder: Path, paths: Sequence[Path], stems: set[str]) -> dict[str, P
     return named
 
 
-def score_folders(result: Path, reference: Path, scorers: Scorers) -> Table:
+def score_folders(result: Path, reference: Path, scorers: Scorers, names: Collection[str] = METRICS) -> Table:
     """Score every image that has a partner of its name, whatever the suffix, and but for `_x4` or `_1080p` at its end.
 
     Raises ImageError when none has, or when several of one folder have the same.
@@ -133,13 +141,17 @@ def score_folders(result: Path, reference: Path, scorers: Scorers) -> Table:
     paired = [name for name in ours if name in theirs]
     if not paired:
         raise ImageError(f"{result}: has no file name in common with {reference}")
-    rows = {ours[name].name: score_pair(ours[name], theirs[name], scorers) for name in paired}
+    threads = 1 if scorers else min(default_threads(), MOST_THREADS)  # a network uses all cores itself
+    scores = parallel_map(paired, lambda name: score_pair(ours[name], theirs[name], scorers, names), threads)
+    rows = {ours[name].name: row for name, row in zip(paired, scores, strict=True)}
     unpaired = [str(folder[name]) for folder in (ours, theirs) for name in folder if name not in paired]
     return Table(rows, mean_scores(list(rows.values())), unpaired=unpaired)
 
 
 def add_frechet(table: Table, result: Path, reference: Path, strict: bool) -> None:
     """Add FID to the means, or report why it is missing. strict: raise instead."""
+    from osediff_video.metrics.networks import frechet_distance  # imports torch
+
     try:
         table.means["fid"] = frechet_distance(result, reference)
     except (CheckpointError, ModelNotFoundError, ImageError) as error:

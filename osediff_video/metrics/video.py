@@ -1,11 +1,15 @@
 """Measure how steady videos are, by published definitions. Images are (H, W, 3) RGB, uint8."""
 
+from collections.abc import Collection
+from typing import NamedTuple, cast
+
 import cv2
 import numpy as np
 
 from osediff_video.flow.estimate import Estimator
 from osediff_video.flow.warp import Flow, warp
-from osediff_video.metrics.image import Scorers, image_scores, mean_scores
+from osediff_video.metrics.image import Scorers, image_scores
+from osediff_video.metrics.names import METRICS
 from osediff_video.types import ImageArray
 
 VIDEO_DEFINITIONS = {
@@ -23,6 +27,16 @@ MAWE_MOTION = 9.5
 STILL_LEVELS = 2
 """What a colour of the reference may change while it counts as standing still."""
 
+UNITS = {"e_warp": 1e4, "e_star_warp": 1e3}
+
+Measured = dict[str, tuple[float, float]]
+"""By name, a sum and its weight."""
+
+
+class Pair(NamedTuple):
+    result: ImageArray
+    reference: ImageArray
+
 
 def dense_flow(source: ImageArray, target: ImageArray) -> Flow:
     """Estimate motion with DIS, medium, on the unfiltered images; zero where they are smaller than its window.
@@ -38,18 +52,30 @@ def dense_flow(source: ImageArray, target: ImageArray) -> Flow:
 def still_or_seen(backward: Flow, forward: Flow) -> np.ndarray:
     """Return where a pixel is in both frames and not at the border of a motion, (H, W) of bool (Lai et al. 2018)."""
     returned = warp(forward, backward)
-    lengths = (backward**2).sum(-1) + (returned**2).sum(-1)
-    seen = ((backward + returned) ** 2).sum(-1) <= 0.01 * lengths + 0.5
-    slopes = [np.gradient(backward[..., channel], axis=axis) ** 2 for channel in (0, 1) for axis in (0, 1)]
-    return seen & (sum(slopes) <= 0.01 * (backward**2).sum(-1) + 0.002)
+    own = square_length(backward)
+    seen = square_length(backward + returned) <= 0.01 * (own + square_length(returned)) + 0.5
+    slopes = sum(square_length(np.gradient(backward, axis=axis)) for axis in (0, 1))
+    return cast(np.ndarray, seen & (slopes <= 0.01 * own + 0.002))
+
+
+def square_length(vectors: np.ndarray) -> np.ndarray:
+    """Return the sum of squares over the last axis, which NumPy is slow at."""
+    return cv2.transform(np.square(vectors), np.ones((1, vectors.shape[-1])))
 
 
 def warping_error(before: ImageArray, now: ImageArray, backward: Flow, forward: Flow) -> tuple[float, float]:
     """Return the summed squared difference along the motion, in [0, 1], mean of channels; and the number of pixels."""
     seen = still_or_seen(backward, forward)
-    first, second = (image.astype(np.float32) / np.float32(255) for image in (before, now))
-    error = ((warp(first, backward) - second) ** 2).mean(-1)
-    return float(error[seen].sum()), float(seen.sum())
+    error = square_length(warp(before.astype(np.float32), backward) - now)
+    return float(error[seen].sum(dtype=np.float64)) / (3 * 255**2), float(np.count_nonzero(seen))
+
+
+def measure_flicker(previous: Pair, pair: Pair) -> tuple[float, float]:
+    """Return the summed change of the result where the reference stands still, and the number of those pixels."""
+    still = cv2.inRange(cv2.absdiff(pair.reference, previous.reference), (0,) * 3, (STILL_LEVELS,) * 3)
+    count = cv2.countNonZero(still)
+    change = cv2.mean(cv2.absdiff(pair.result, previous.result), still)[:3]
+    return count * sum(change) / 3, count
 
 
 def farneback(before: ImageArray, now: ImageArray) -> Flow:
@@ -68,53 +94,61 @@ class VideoScores:
     """Accumulate scores frame by frame; holds only the last frame. Comparisons across a `cut` are left out.
 
     estimate: what finds the motion of E_warp and its relatives. scorers: more scores; "lpips" gives tLP too.
+    names: the built-in scores to compute.
     """
 
-    def __init__(self, estimate: Estimator = dense_flow, scorers: Scorers | None = None) -> None:
-        self.estimate, self.scorers = estimate, scorers or {}
-        self.images: list[dict[str, float]] = []
-        self.weighed = {"e_warp": [0.0, 0.0], "e_star_warp": [0.0, 0.0], "flicker": [0.0, 0.0]}
-        self.pairs: dict[str, list[float]] = {"tof": [], "mawe": [], "tlp": []}
-        self.last: tuple[ImageArray, ImageArray] | None = None
+    def __init__(
+        self, estimate: Estimator = dense_flow, scorers: Scorers | None = None, names: Collection[str] = METRICS
+    ) -> None:
+        self.estimate = estimate
+        self.scorers = scorers or {}
+        self.names = names
+        self.totals: Measured = {}
+        self.last: Pair | None = None
 
     def add(self, result: ImageArray, reference: ImageArray, cut: bool = False) -> None:
-        self.images.append(image_scores(result, reference, self.scorers))
-        if self.last is not None and not cut:
-            self.add_pair(*self.last, result, reference)
-        self.last = (result, reference)
+        pair = Pair(result, reference)
+        self.count(self.measure(pair, None if cut else self.last))
+        self.last = pair
 
-    def add_pair(
-        self, before: ImageArray, reference_before: ImageArray, result: ImageArray, reference: ImageArray
-    ) -> None:
-        estimate = self.estimate
-        flows = estimate(reference, reference_before), estimate(reference_before, reference)
-        self.count("e_warp", *warping_error(before, result, *flows))
-        self.add_own_motion(half(before), half(result))
-        still = np.abs(reference.astype(int) - reference_before).max(-1) <= STILL_LEVELS
-        change = np.abs(result.astype(int) - before).mean(-1)
-        self.count("flicker", float(change[still].sum()), float(still.sum()))
-        difference = farneback(before, result) - farneback(reference_before, reference)
-        self.pairs["tof"].append(float(np.hypot(difference[..., 0], difference[..., 1]).mean()))
-        if lpips := self.scorers.get("lpips"):
-            jump = 100 * abs(lpips(before, result) - lpips(reference_before, reference))
+    def measure(self, pair: Pair, previous: Pair | None) -> Measured:
+        """Score one frame. Threads may call this at once."""
+        measured = {name: (score, 1.0) for name, score in image_scores(*pair, self.scorers, self.names).items()}
+        return measured if previous is None else measured | self.measure_step(previous, pair)
+
+    def measure_step(self, previous: Pair, pair: Pair) -> Measured:
+        measured: Measured = {}
+        if "e_warp" in self.names:
+            backward = self.estimate(pair.reference, previous.reference)
+            forward = self.estimate(previous.reference, pair.reference)
+            measured["e_warp"] = warping_error(previous.result, pair.result, backward, forward)
+        if "e_star_warp" in self.names or "mawe" in self.names:
+            measured |= self.measure_own_motion(half(previous.result), half(pair.result))
+        if "flicker" in self.names:
+            measured["flicker"] = measure_flicker(previous, pair)
+        if "tof" in self.names:
+            difference = farneback(previous.result, pair.result) - farneback(previous.reference, pair.reference)
+            measured["tof"] = float(np.sqrt(square_length(difference)).mean()), 1
+        if "tlp" in self.names and (lpips := self.scorers.get("lpips")):
+            jump = 100 * abs(lpips(previous.result, pair.result) - lpips(previous.reference, pair.reference))
             if not np.isnan(jump):  # it is for images too small
-                self.pairs["tlp"].append(jump)
+                measured["tlp"] = jump, 1
+        return {name: value for name, value in measured.items() if name in self.names}
 
-    def add_own_motion(self, before: ImageArray, now: ImageArray) -> None:
-        backward, forward = self.estimate(now, before), self.estimate(before, now)
-        error, weight = warping_error(before, now, backward, forward)
-        self.count("e_star_warp", error, weight)
-        moved_px = float(np.hypot(backward[..., 0], backward[..., 1]).mean())
+    def measure_own_motion(self, before: ImageArray, now: ImageArray) -> Measured:
+        backward = self.estimate(now, before)
+        error, weight = warping_error(before, now, backward, self.estimate(before, now))
+        measured = {"e_star_warp": (error, weight)}
+        moved_px = float(np.sqrt(square_length(backward)).mean())
         if weight and moved_px > 0:
-            self.pairs["mawe"].append(255**2 * error / weight / (MAWE_MOTION * moved_px))
+            measured["mawe"] = 255**2 * error / weight / (MAWE_MOTION * moved_px), 1
+        return measured
 
-    def count(self, name: str, value: float, weight: float) -> None:
-        self.weighed[name][0] += value
-        self.weighed[name][1] += weight
+    def count(self, measured: Measured) -> None:
+        for name, (value, weight) in measured.items():
+            total, weights = self.totals.get(name, (0, 0))
+            self.totals[name] = total + value, weights + weight
 
     def means(self) -> dict[str, float]:
         """Return every score that could be computed."""
-        scores = mean_scores(self.images)
-        units = {"e_warp": 1e4, "e_star_warp": 1e3, "flicker": 1.0}
-        scores |= {name: units[name] * value / weight for name, (value, weight) in self.weighed.items() if weight}
-        return scores | {name: float(np.mean(values)) for name, values in self.pairs.items() if values}
+        return {name: UNITS.get(name, 1) * total / weight for name, (total, weight) in self.totals.items() if weight}

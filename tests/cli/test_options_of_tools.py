@@ -143,7 +143,18 @@ def test_every_option_of_finetune_reaches_the_library(monkeypatch):
 
 def test_no_option_of_eval_is_left_out():
     """tests/osediff_video/metrics/test_evaluation.py and test_metrics.py check what each one does to the scores."""
-    tested = {"--json", "--csv", "--overwrite", "--paper", "--also", "--lpips", "--niqe", "--flow", "--text"}
+    tested = {
+        "--json",
+        "--csv",
+        "--overwrite",
+        "--paper",
+        "--also",
+        "--lpips",
+        "--niqe",
+        "--flow",
+        "--text",
+        "--metrics",
+    }
     assert OPTIONS["eval"] == tested
 
 

@@ -1,6 +1,7 @@
 """Every score against an independent computation on small cases."""
 
 import json
+import subprocess
 import sys
 
 import cv2
@@ -204,6 +205,20 @@ def test_the_command_scores_videos_images_and_folders(tmp_path, backbone):
     assert "no such file" in run(tmp_path / "x", tmp_path / "y", "--lpips", tmp_path / "none.pth", code=1)
     (tmp_path / "empty").mkdir()
     assert "in common" in run(tmp_path / "empty", tmp_path / "x", code=1)
+
+
+@pytest.mark.integration
+def test_selected_metrics_have_the_same_scores_and_need_no_torch(tmp_path):
+    videos = [
+        write_video(tmp_path / f"{crf}.mp4", [512 * n for n in range(5)], options={"crf": crf}) for crf in ("40", "10")
+    ]
+    whole = json.loads(run(*videos, "--json"))["mean"]
+    for name, score in whole.items():
+        assert json.loads(run(*videos, "--json", "--metrics", name))["mean"][name] == score
+    assert "psnr_y" in run(*videos, "--metrics", "psnr", code=2)
+    script = "import sys; sys.modules['torch'] = None; from cli.main import cli; cli()"
+    words = [sys.executable, "-c", script, "eval", *videos, "--json", "--metrics", "ssim_y,tof"]
+    assert json.loads(subprocess.run(words, capture_output=True, check=True).stdout)["mean"].keys() == {"ssim_y", "tof"}
 
 
 @pytest.mark.parametrize("size", [(4, 4), (11, 11), (12, 40)])
