@@ -117,8 +117,8 @@ def eval(
 
 def score(result: Path, reference: Path, scorers: "Scorers", flow: str, names: list[str]) -> "Table":
     """Score two images, two folders or two videos. Raises ImageError or MediaError."""
-    from osediff_video.metrics.files import score_videos
     from osediff_video.metrics.table import Table, score_folders, score_pair
+    from osediff_video.workflow.inspect.scores import score_videos
 
     if is_image(result) and result.is_file():
         row = score_pair(result, reference, scorers, names)

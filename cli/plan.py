@@ -12,6 +12,7 @@ from cli.jobs.batch_output import Printer
 from cli.upscale import list_tasks, run_tasks
 from cli.video_options import job_options, overwrite_option
 from osediff_video.planning.order import Split
+from osediff_video.workflow.batch.default_scale import fit_named_task
 
 
 @command()
@@ -36,7 +37,8 @@ def plan(sources: tuple[Path, ...], output: Path | None, as_json: bool, **values
     same options on any machine that shares the folder or has a copy of it, then `assemble` once all segments are in
     one folder.
     """
-    tasks = [replace(task, split=Split()) for task in list_tasks(sources, output, values | {"container": None})]
+    listed = list_tasks(sources, output, values | {"container": None})
+    tasks = [replace(fit_named_task(task, output), split=Split()) for task in listed]
     models = create_models(values)
 
     from osediff_video.workflow.batch.runner import Runner

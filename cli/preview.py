@@ -23,6 +23,7 @@ from osediff_video.files.privacy import is_private
 from osediff_video.files.suffixes import is_photo, split_pattern
 from osediff_video.files.target import create_folder
 from osediff_video.planning.order import Order
+from osediff_video.sources.names import fit_factor
 from osediff_video.workflow.batch.task import Task
 
 if TYPE_CHECKING:
@@ -59,6 +60,7 @@ def preview(
     SOURCE is a video, an image sequence, or a folder of videos, of which the first is taken. The options are those of
     `upscale`.
     """
+    has_scale = values["scale"] is not None
     images, how = image_options(values), encoding(values)
     origin = split_pattern(source)[0].resolve()
     target = in_folder(output, origin.with_name(f"{origin.stem}_preview.mp4"))
@@ -82,6 +84,8 @@ def preview(
     from osediff_video.workflow.preview.sample import make_sample
     from osediff_video.workflow.preview.side_job import run_side_job
 
+    if not (has_scale or options.effective_size):
+        images = replace(images, scale=fit_factor(source, images.scale, options))
     upscaler = build_upscaler(images, options, source, **values)
     task = Task(source, target)
     printer = VideoPrinter(source)

@@ -26,6 +26,7 @@ from image_core.options.controls import KINDS, USING
 from image_core.options.upscale import UpscaleOptions
 from osediff_video.files.suffixes import is_photo
 from osediff_video.planning.order import Order
+from osediff_video.workflow.batch.default_scale import fit_named_task
 from osediff_video.workflow.batch.task import Task
 
 if TYPE_CHECKING:
@@ -103,10 +104,11 @@ def probe(source: Path, output: Path | None, estimate: bool, as_json: bool, **va
     elif is_video_folder(source, task.video):
         pairs = jobs((source,), output, label, task.video)
         tasks = [replace(task, source=video, target=target, creates_folder=True) for video, target in pairs]
-        probe_videos(tasks, settings)
+        probe_videos([fit_named_task(one, output) for one in tasks], settings)
     else:
         target = video_target(source, output, label, False, task.video)
-        probe_video(replace(task, target=target, creates_folder=is_new_folder), settings, indent=1)
+        task = fit_named_task(replace(task, target=target, creates_folder=is_new_folder), output)
+        probe_video(task, settings, indent=1)
 
 
 def probe_image(task: Task, output: Path | None, settings: ProbeSettings) -> None:
@@ -153,6 +155,7 @@ def probe_video(task: Task, settings: ProbeSettings, indent: int | None) -> None
     from osediff_video.workflow.inspect.film.advice import advise_repairs
     from osediff_video.workflow.inspect.look_advice import advise_look
 
+    settings = replace(settings, images=task.options)  # with the scale of this video
     order = task.order
     target = task.target
     if task.creates_folder:  # nothing is written here, so plan for the same disk

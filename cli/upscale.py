@@ -28,6 +28,7 @@ from image_core.errors import OutputError
 from osediff_video.files.suffixes import CONTAINERS, PIPE
 from osediff_video.files.target import list_content
 from osediff_video.planning.order import Split
+from osediff_video.workflow.batch.default_scale import fit_named_task
 from osediff_video.workflow.batch.task import Task
 from osediff_video.workflow.cluster.options import FarmOptions
 
@@ -89,7 +90,7 @@ def upscale(
 
     from osediff_video.workflow.batch.runner import Runner
 
-    tasks = library.name_results(tasks, output)
+    tasks = [fit_named_task(task, output) for task in library.name_results(tasks, output)]
     check_maps(tasks, may_exist=segments is not None, creates=not dry_run)
     printer = Printer(as_json, is_alone=len(tasks) == 1) if farm is None else FarmPrinter(as_json, tasks)
     if dry_run:

@@ -179,5 +179,7 @@ def encoding(values: dict[str, Any]) -> Encoding:
 
 def read_settings(values: dict[str, Any]) -> Task:
     """Take the options of a video out of `values`, as a task without paths. Raises UsageError."""
+    derived = frozenset({"scale"} if values["scale"] is None else ())  # for `fit_task`
     options = image_options(values)
-    return Task(Path(), Path(), False, values["model"], options, video_options(values), encoding(values))
+    video = video_options(values)
+    return Task(Path(), Path(), False, values["model"], options, video, encoding(values), derived=derived)

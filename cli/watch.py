@@ -2,6 +2,7 @@
 
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +18,7 @@ from image_core.errors import OseDiffError
 from osediff_video.files.target import create_folder, default_image_target, result_name
 from osediff_video.sources.kinds import kind_of
 from osediff_video.sources.names import resolved_label
+from osediff_video.workflow.batch.default_scale import fit_task
 from osediff_video.workflow.batch.naming import add_source_suffix, has_namesake
 from osediff_video.workflow.batch.task import Task
 
@@ -74,6 +76,10 @@ def watch(
 
 def name_task(source: Path, folder: Path, settings: Task, library: Library) -> Task:
     """Return the task of a file that has arrived. folder: of its result."""
+    return fit_task(settings, partial(name_for_scale, source, folder, library))
+
+
+def name_for_scale(source: Path, folder: Path, library: Library, settings: Task) -> Task:
     from osediff_video.job.result_store import is_made_of
     from osediff_video.workflow.batch.library import name_version
 

@@ -1,10 +1,12 @@
 """Read the options for a whole library of videos, and name results as media servers group them."""
 
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 from cli.printing import say
+from osediff_video.workflow.batch.default_scale import fit_task
 from osediff_video.workflow.batch.task import Task
 
 
@@ -30,7 +32,8 @@ class Library:
         taken = set[Path]()
         for task in tasks:
             folder = None if task.target == output else (task.target if output else task.source).parent
-            named.append(name_version(task, folder, self.only_below, taken.__contains__))
+            name = partial(name_version, folder=folder, only_below=self.only_below, is_taken=taken.__contains__)
+            named.append(fit_task(task, name))
             if not named[-1].skip:
                 taken.add(named[-1].target)
         note_flat_folders(

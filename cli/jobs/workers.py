@@ -45,7 +45,8 @@ def by_workers(runner: "Runner", tasks: list[Task], farm: FarmOptions) -> None:
     from osediff_video.workflow.cluster.batch import upscale_batch
 
     try:
-        upscale_batch(runner, tasks, farm)
+        for scale in dict.fromkeys(task.options.scale for task in tasks):  # workers have one model at a time
+            upscale_batch(runner, [task for task in tasks if task.options.scale == scale], farm)
     except KeyboardInterrupt:
         runner.listener.show_message(f"stopped{what_is_kept([task.order for task in tasks])}")
         raise SystemExit(1) from None

@@ -50,7 +50,8 @@ class UpscaleOptions:
 
     # fmt: off
     scale: float = option(
-        4.0, help="Upscale factor.", unset="the model's: 4 for auto, 2 for lite-x2", range=(MIN_SCALE, MAX_SCALE),
+        4.0, help="Upscale factor.", unset="the model's, 4 for auto; less if a video would exceed 4096 pixels",
+        range=(MIN_SCALE, MAX_SCALE),
         group=SIZE, short_help=True,
     )
     prompt: str | None = option(

@@ -49,6 +49,11 @@ def has_default_scale(options: UpscaleOptions) -> bool:
     return options.scale is UpscaleOptions.scale
 
 
+def leaves_scale_open(model: AnyPath | Upscaler, scale: float | None, options: UpscaleOptions | None) -> bool:
+    """Return whether no argument gives a scale. A loaded model has its own."""
+    return scale is None and not isinstance(model, Upscaler) and (options is None or has_default_scale(options))
+
+
 def note_default_scale(
     model: AnyPath | Upscaler, options: UpscaleOptions | None, report: Callable[[str], None] | None
 ) -> None:

@@ -13,12 +13,20 @@ from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import Upscaler
 from osediff_video.api.errors import naming_arguments
 from osediff_video.api.folders import refuse_clips
-from osediff_video.api.loading import Backend, as_path, complete_options, load_for_job, note_default_scale
+from osediff_video.api.loading import (
+    Backend,
+    as_path,
+    complete_options,
+    leaves_scale_open,
+    load_for_job,
+    note_default_scale,
+)
 from osediff_video.api.presets import Arguments, apply_preset
 from osediff_video.chain import build_pipeline
 from osediff_video.files.suffixes import PIPE
 from osediff_video.files.target import default_target
 from osediff_video.images.held import Held
+from osediff_video.job.default_scale import choose_scale
 from osediff_video.job.resume import choose_job_model, report_clips, resumed_backend
 from osediff_video.media.writing.samples import rgb_of
 from osediff_video.options.encoding import Encoding
@@ -27,6 +35,7 @@ from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
 from osediff_video.planning.output_format import video_size
 from osediff_video.planning.plan import VideoPlan, deciding_factor, plan_pipe
+from osediff_video.planning.presets import read_preset
 from osediff_video.run.video import Result, run_video
 from osediff_video.sources.arrays import ArraySource
 from osediff_video.sources.aspect import with_aspect
@@ -68,7 +77,8 @@ def upscale(
         `restore` and `list_videos`.
     target: a video, an image sequence, or "-" for standard output; None is beside the source, such as in_x4.mp4.
     model: a name, a bundle folder, a community weights file, or a loaded `Upscaler` with its options.
-    scale: output size / input size, 1 to 8; None is that of `options`, or the model's: 4 for auto, 2 for lite-x2.
+    scale: output size / input size, 1 to 8; None is that of `options` if it is set there, or else the model's
+        (4 for auto, 2 for lite-x2), lowered to keep both sides within 4096 pixels.
     overwrite: replace an earlier result at the target. An edited result, or any other file, is moved aside.
     progress: called after every frame, and within a clip of a model that reads clips. An exception that it raises
         cancels the job and keeps the finished segments.
@@ -94,19 +104,28 @@ def upscale(
     encoding = encoding or Encoding()
     video = video if scale is None else replace(video, auto_size=False)
     video = video if size is None else replace(video, size=size)
+    is_open = leaves_scale_open(model, scale, options)
     if preset is not None:
+        is_open = is_open and "scale" not in read_preset(Path(preset)).given
         model, options, video, encoding = apply_preset(preset, Arguments(model, options, video, encoding), scale)
     elif scale is None and not video.effective_size:
         note_default_scale(model, options, report)
     settings = complete_options(model, scale, options)
     origin = as_path(source, "source")
-    label = video.size or f"x{settings.scale:g}"
-    output = (
-        default_target(origin, resolved_label(origin, label, video)) if target is None else as_path(target, "target")
+
+    def name_result(scale: float) -> Path:
+        if target is not None:
+            return as_path(target, "target")
+        return default_target(origin, resolved_label(origin, video.size or f"x{scale:g}", video))
+
+    order = Order(origin, name_result(settings.scale), settings.scale, encoding, video, overwrite, restart)
+    refuse_clips(origin, order.target)
+    if is_open:
+        settings = replace(settings, scale=choose_scale(order))
+    output = name_result(settings.scale)
+    order = replace(
+        order, target=output, scale=settings.scale, stages=checked_stages(stages), keeps_private=target is None
     )
-    refuse_clips(origin, output)
-    order = Order(origin, output, settings.scale, encoding, video, overwrite, restart, checked_stages(stages))
-    order = replace(order, keeps_private=target is None)
     backend = Backend(device, precision, engine)
 
     def load_model(plan: VideoPlan) -> Upscaler:

@@ -13,12 +13,13 @@ from image_core.models.catalogue import usable_names
 from image_core.options.arguments import AnyPath, check_arguments
 from image_core.options.upscale import UpscaleOptions
 from osediff_video.api.folders import refuse_clips
-from osediff_video.api.loading import as_path, complete_options
+from osediff_video.api.loading import as_path, complete_options, leaves_scale_open
 from osediff_video.files.suffixes import is_photo
 from osediff_video.files.target import check_image_target, default_image_target, default_target, result_name
 from osediff_video.images.conversion import flatten_picture
 from osediff_video.images.image_file import read_image
 from osediff_video.images.restore import check_nothing_is_lost, check_size_fits
+from osediff_video.job.default_scale import choose_scale
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.parsing import to_fraction
 from osediff_video.options.video import VideoOptions
@@ -81,7 +82,7 @@ def probe(
     source: what to look at; nothing is written.
     target: path of the result, or a folder that would hold it; None is beside the source.
     model: name or folder of the model, which advises the scale.
-    scale: output size / input size, 1 to 8; None is what the model advises.
+    scale: output size / input size, 1 to 8; None is as in `upscale`.
     size: "1080p", "4k", a short side in pixels, or WIDTHxHEIGHT, in place of the scale.
     overwrite: an existing target may be replaced.
     video: settings for reading the video.
@@ -95,6 +96,7 @@ def probe(
     origin, video = as_path(source, "source"), video or VideoOptions()
     video = video if scale is None else replace(video, auto_size=False)
     video = replace(video, size=size or video.size)
+    is_open = leaves_scale_open(model, scale or None, options)
     options = complete_options(model, scale or None, options)
     output = None if target is None else as_path(target, "target")
     refuse_clips(origin, output)
@@ -102,9 +104,15 @@ def probe(
     if is_single_image(origin):
         plan = plan_single_image(origin, output, options.scale, video, overwrite)
     else:
-        label = resolved_label(origin, video.size or f"x{options.scale:g}", video)
-        output = in_folder(output, result_name(origin, label)) or default_target(origin, label)
-        plan = plan_video(Order(origin, output, options.scale, encoding or Encoding(), video, overwrite))
+
+        def build_order(factor: float) -> Order:
+            label = resolved_label(origin, video.size or f"x{factor:g}", video)
+            place = in_folder(output, result_name(origin, label)) or default_target(origin, label)
+            return Order(origin, place, factor, encoding or Encoding(), video, overwrite)
+
+        if is_open:
+            options = replace(options, scale=choose_scale(build_order(options.scale)))
+        plan = plan_video(build_order(options.scale))
     resolve_plan(plan, model, options).accept(report)
     return plan
 

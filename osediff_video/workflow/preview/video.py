@@ -15,7 +15,7 @@ from image_core.reporting.activity import doing, get_activity
 from image_core.reporting.callbacks import passing_errors
 from image_core.upscalers.interface import Upscaler
 from osediff_video.api.folders import refuse_clips
-from osediff_video.api.loading import Backend, as_path, complete_options, load_for_job
+from osediff_video.api.loading import Backend, as_path, complete_options, leaves_scale_open, load_for_job
 from osediff_video.chain import list_image_stages
 from osediff_video.files.suffixes import ending
 from osediff_video.images.grey import keep_grey
@@ -29,6 +29,7 @@ from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
 from osediff_video.planning.output_format import output_size
 from osediff_video.planning.plan import VideoPlan
+from osediff_video.sources.names import fit_factor
 from osediff_video.sources.open import open_source
 from osediff_video.types.progress import ActivityReports, Progress, reporting_activity
 from osediff_video.warmup import filter_image
@@ -110,6 +111,8 @@ def preview(
     video = video or VideoOptions()
     is_image = is_single_image(origin)
     settings = complete_options(model, None, None if isinstance(model, Upscaler) else options)
+    if leaves_scale_open(model, None, options) and not (is_image or video.effective_size):
+        settings = replace(settings, scale=fit_factor(origin, settings.scale, video))
     of_video = None if is_image else video
     backend = Backend(device, precision)
     target = output / f"sample{suffix}"

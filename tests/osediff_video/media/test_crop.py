@@ -64,7 +64,7 @@ def test_image_sequences_and_frames_in_memory_are_cropped(tmp_path):
 
 
 def test_a_crop_outside_the_frame_is_refused(tmp_path):
-    with pytest.raises(MediaError, match=r"128x96.*crop 128x96\+0\+2"):
+    with pytest.raises(MediaError, match=r"crop 128x96\+0\+2 .* frame of 128x96"):
         probe(write(tmp_path / "in.mkv", moments(1)), video=VideoOptions(crop="128x96+0+2"))
     with pytest.raises(ValueError, match="or auto"):
         VideoOptions(crop="128:96:0:2")

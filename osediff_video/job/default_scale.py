@@ -1,0 +1,36 @@
+"""Choose the factor of a video for which neither a scale nor a size was given, so that players take the result."""
+
+from contextlib import suppress
+
+from image_core.errors import OseDiffError
+from osediff_video.files.suffixes import PIPE, ending, is_pattern, split_pattern
+from osediff_video.job.manifest import read_result_manifest
+from osediff_video.job.other_container import read_unfinished
+from osediff_video.job.result_store import find_record
+from osediff_video.planning.order import Order
+from osediff_video.sources.names import fit_factor
+
+
+def choose_scale(order: Order) -> float:
+    """Return the factor for an order that has the model's own, under the name for that. Earlier work keeps it."""
+    source = order.source
+    is_frames = (source.is_dir() or is_pattern(source)) and not ending(order.target)
+    if is_frames or order.options.effective_size:
+        return order.scale
+    with suppress(OseDiffError, OSError):  # the job names the cause
+        if not order.restart and has_work(order):
+            return order.scale
+    return fit_factor(source, order.scale, order.options)
+
+
+def has_work(order: Order) -> bool:
+    """Return whether the target has a result or an unfinished job with the order's scale."""
+    if order.target == PIPE:
+        return False
+    target, _ = split_pattern(order.target)
+    if unfinished := read_unfinished(target):
+        return bool(unfinished.manifest.settings["scale"] == order.scale)
+    if (record := find_record(target, [order.source])) is None:
+        return False
+    manifest = read_result_manifest(record.settings)
+    return manifest is None or manifest.settings["scale"] == order.scale  # the oldest records hold only a hash
