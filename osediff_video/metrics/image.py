@@ -18,6 +18,9 @@ Floats = NDArray[np.float32]
 
 GRADIENTS = frozenset({"gradient", "gradient_kept", "edges"})
 MOST_THREADS = 8  # each holds several images as floats
+LUMA_WEIGHTS = np.array((65.481, 128.553, 24.966)) / 255
+WINDOW_PX = 11
+BAND_ROWS = 64  # so that the intermediate planes stay in the cache
 MID_GREY = 128
 SSIM_C1 = (0.01 * 255) ** 2
 SSIM_C2 = (0.03 * 255) ** 2
@@ -38,7 +41,7 @@ DEFINITIONS = {
 
 def luma(image: ImageArray) -> Luma:
     """Return the BT.601 luma, (H, W), 16 to 235."""
-    return 16 + image.astype(np.float64) @ (np.array((65.481, 128.553, 24.966)) / 255)
+    return 16 + np.concatenate([band @ LUMA_WEIGHTS for band in np.array_split(image, -(-len(image) // BAND_ROWS))])
 
 
 def psnr(a: Luma, b: Luma) -> float:
@@ -51,8 +54,14 @@ def ssim(a: Luma, b: Luma) -> float:
 
     An 11 x 11 Gaussian of sigma 1.5, valid region only, on rounded luma.
     """
+    rows = len(a) - WINDOW_PX + 1
+    bands = (slice(top, top + BAND_ROWS + WINDOW_PX - 1) for top in range(0, rows, BAND_ROWS))
+    return sum(sum_similarity(a[band], b[band]) for band in bands) / (rows * (a.shape[1] - WINDOW_PX + 1))
+
+
+def sum_similarity(a: Luma, b: Luma) -> float:
     x, y = ((np.rint(plane) - MID_GREY).astype(np.float32) for plane in (a, b))  # small squares keep their precision
-    window = cv2.getGaussianKernel(11, 1.5)
+    window = cv2.getGaussianKernel(WINDOW_PX, 1.5)
 
     def mean(plane: Floats) -> Floats:
         return cast(Floats, cv2.sepFilter2D(plane, cv2.CV_32F, window, window)[5:-5, 5:-5])
@@ -65,7 +74,7 @@ def ssim(a: Luma, b: Luma) -> float:
     difference_variance = mean(np.square(x - y)) - squared_difference
     brightness = 1 - squared_difference / (np.square(mean_x + MID_GREY) + np.square(mean_y + MID_GREY) + SSIM_C1)
     contrast = 1 - difference_variance / (variances + SSIM_C2)
-    return float((brightness * np.maximum(contrast, 0)).mean(dtype=np.float64))  # as pyiqa, no pixel counts against
+    return float((brightness * np.maximum(contrast, 0)).sum(dtype=np.float64))  # as in pyiqa, none is negative
 
 
 def gradient(a: Luma) -> float:
@@ -121,7 +130,7 @@ def image_scores(
     scores = {"psnr_y": psnr(a, b)} if "psnr_y" in names else {}
     if not GRADIENTS.isdisjoint(names) and min(a.shape) >= 2:
         scores |= {name: score for name, score in score_gradients(a, b).items() if name in names}
-    if "ssim_y" in names and min(a.shape) >= 11:
+    if "ssim_y" in names and min(a.shape) >= WINDOW_PX:
         scores["ssim_y"] = ssim(a, b)
     scores |= {name: score(result, reference) for name, score in (scorers or {}).items()}
     return {name: score for name, score in scores.items() if not np.isnan(score)}

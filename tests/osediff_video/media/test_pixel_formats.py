@@ -28,7 +28,7 @@ RGB = ColorTags(0, 2, 2, True)
         ({"pix_fmt": "gbrp", "color": RGB}, ".mp4", None, "yuv420p", ["RGB is stored as 4:2:0"]),
         ({"pix_fmt": "yuv444p12le", "bit_depth": 12}, ".mov", "prores", "yuv444p10le", ["12 bits"]),
         ({"pix_fmt": "yuv420p"}, ".mov", "prores", "yuv422p10le", []),
-        ({"pix_fmt": "yuv422p12le", "bit_depth": 12}, ".mkv", "x265", "yuv420p10le", ["ffv1 in .mkv keeps", "4:2:2"]),
+        ({"pix_fmt": "yuv422p12le", "bit_depth": 12}, ".mkv", "x265", "yuv420p10le", ["--format mkv keeps", "4:2:2"]),
         ({"pix_fmt": "rgba64le", "bit_depth": 16, "color": RGB, "alpha": True}, ".mov", None, "yuva444p10le", ["16"]),
         ({"pix_fmt": "yuva444p10le", "bit_depth": 10, "alpha": True}, ".webm", None, "yuva420p", ["10 bits", "4:4:4"]),
         ({"pix_fmt": "yuv420p10le", "bit_depth": 10}, ".webm", None, "yuv420p10le", []),
