@@ -63,12 +63,14 @@ class Calibration(NamedTuple):
     limits: each amount alone counts as clean up to its limit; several add up as a vector's components do.
     gains, offsets: of each control, as a linear function of its amount.
     blur_per_halos: so much of the blur is left for each unit of halos, which sharpening would strengthen.
+    most_deblur: auto sharpens no more than this. Beyond it, the outlines of a soft film or tape turn hard.
     image_row: the row that a model with this one for video takes for single images.
     """
 
     limits: Controls
     gains: Controls
     offsets: Controls
+    most_deblur: float = 1.0
     blur_per_halos: float = 0.0
     image_row: str = "image"
 
@@ -79,30 +81,54 @@ class Calibration(NamedTuple):
         found = found._replace(deblur=max(0.0, found.deblur - self.blur_per_halos * found.dehalo))
         lines = zip(found, self.gains, self.offsets, strict=True)
         chosen = round_controls(Controls(*(gain * amount + offset for amount, gain, offset in lines)))
-        return chosen._replace(denoise=max(chosen.denoise, LEAST_DENOISE))
+        return chosen._replace(denoise=max(chosen.denoise, LEAST_DENOISE), deblur=min(chosen.deblur, self.most_deblur))
 
 
 CALIBRATIONS = {
-    "x1": Calibration(Controls(0.2, 0.45, math.inf, 0.57), Controls(1.1, 2, 0, 1), Controls(-0.12, -0.55, 0, -0.1)),
+    "x1": Calibration(
+        limits=Controls(0.2, 0.45, math.inf, 0.57),
+        gains=Controls(1.1, 2, 0, 1),
+        offsets=Controls(-0.12, -0.55, 0, -0.1),
+        most_deblur=0.6,
+    ),
     "x2": Calibration(
-        Controls(0.15, 0.22, 0.13, 0.49), Controls(0.9, 1.25, 0.8, 1), Controls(0, -0.05, 0.01, -0.1), 0.33
+        limits=Controls(0.15, 0.22, 0.3, 0.57),
+        gains=Controls(0.9, 1.25, 0.8, 1),
+        offsets=Controls(0, -0.05, 0.01, -0.1),
+        most_deblur=0.6,
+        blur_per_halos=0.33,
     ),
     "x4": Calibration(
-        Controls(0.1, 0.2, 0.2, 0.32), Controls(1, 1.6, 1, 1), Controls(-0.05, 0, -0.15, -0.2), image_row="x4 image"
+        limits=Controls(0.1, 0.2, 0.2, 0.32),
+        gains=Controls(1, 1.6, 1, 1),
+        offsets=Controls(-0.05, 0, -0.15, -0.2),
+        most_deblur=0.45,
+        image_row="x4 image",
     ),
     "faithful": Calibration(
-        Controls(0.16, 0.3, 0.46, 0.62), Controls(1, 1.5, 1.1, 1), Controls(-0.05, -0.1, -0.05, -0.1)
+        limits=Controls(0.16, 0.3, 0.46, 0.62),
+        gains=Controls(1, 1.5, 1.1, 1),
+        offsets=Controls(-0.05, -0.1, -0.05, -0.1),
+        most_deblur=0.35,
     ),
-    "image": Calibration(Controls(0.2, 0.22, math.inf, 0.62), Controls(1.23, 1, 1, 1), Controls(0, 0, -0.05, -0.25)),
+    "image": Calibration(
+        limits=Controls(0.2, 0.22, math.inf, 0.62),
+        gains=Controls(1.23, 1, 1, 1),
+        offsets=Controls(0, 0, -0.05, -0.25),
+        most_deblur=0.6,
+    ),
     "x4 image": Calibration(
-        Controls(0.2, 0.22, math.inf, 0.62), Controls(1.23, 0.7, 1, 1), Controls(0, 0, -0.05, -0.25)
+        limits=Controls(0.2, 0.22, math.inf, 0.62),
+        gains=Controls(1.23, 0.7, 1, 1),
+        offsets=Controls(0, 0, -0.05, -0.25),
+        most_deblur=0.45,
     ),
 }
 """Fitted by `benchmarks.calibration`: those for video to PSNR and LPIPS, the faithful one to PSNR alone.
 
 The rows x2 and x4 were then adjusted with `benchmarks.harm --tuning` and `benchmarks.blind_sheets`: real footage
 needs its slight blur removed, above all at x4. At x2, a gain replaces a fitted offset that left slight noise, and the
-limit of compression lies between most estimates for H.264 at CRF 23 and at 30: restoration takes twice the time.
+limits lie above what `benchmarks.clean_video` finds in clean HD footage, whose fine detail passes for slight halos.
 x1 is set by hand: without upscaling only clear damage is worth a change, and a camera's halos do not grow.
 The rows for images are set by hand too: strong grain has to go completely, but skin soon turns waxy, and sharpening
 alone is the photographer's choice. At x4 an image gets less of it, since the generator sharpens too.

@@ -38,3 +38,16 @@ def test_words_and_numbers_agree(given, is_image, row):
         automatic = [name for name in Controls._fields if name not in given]
         if any(abs(getattr(chosen, name) - getattr(found, name)) > 0.051 for name in automatic):
             assert "auto" in reasons or "too little" in reasons, (found, using)
+
+
+@pytest.mark.parametrize(
+    "found", [Controls(deblock=0.55), Controls(dehalo=0.2, deblock=0.4), Controls(0, 0.05, 0.1, 0.5)]
+)
+def test_what_clean_hd_footage_shows_takes_the_network_for_clean_sources(found):
+    assert chosen_controls(UpscaleOptions(2), found) == Controls()
+
+
+@pytest.mark.parametrize("row", CALIBRATIONS.values(), ids=CALIBRATIONS)
+def test_sharpening_rises_with_blur_and_then_levels_off(row):
+    chosen = [row.controls(Controls(deblur=step / 20)).deblur for step in range(21)]
+    assert chosen == sorted(chosen) and 0.3 < chosen[-1] <= 0.6
