@@ -1,5 +1,6 @@
 """Auto removes a photograph's grain and ringing, leaves a good one alone, and nothing is drawn on remaining noise."""
 
+import cv2
 import numpy as np
 import pytest
 from PIL import Image
@@ -97,3 +98,12 @@ def test_a_soft_lens_is_not_oversharpened(shared):
         source, truth = map(read_picture, paths)
         gains.append(measure_psnr(model([source])[0], truth) - measure_psnr(resize(source, 4), truth))
     assert np.mean(gains) > -0.2
+
+
+@pytest.mark.parametrize("side", [110, 150, 200])
+@pytest.mark.parametrize("words", [4, 30])
+def test_a_resized_qr_code_keeps_its_contrast(side, words):
+    code = Image.fromarray(cv2.QRCodeEncoder.create().encode(words * "lorem ipsum ").repeat(8, 0).repeat(8, 1))
+    source = np.asarray(code.convert("RGB").resize((side, side), Image.Resampling.LANCZOS))
+    assert choose(source).dehalo <= 0.05
+    assert load_upscaler("lite-x2")([source])[0].std() > 0.95 * resize(source, 2).std()

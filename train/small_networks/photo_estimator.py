@@ -4,7 +4,7 @@ python -P -m train.small_networks.photo_estimator IMAGES OUT.safetensors
 
 The result takes the place of image_core/networks/compact/photo_estimator.safetensors. That file had a run with the
 defaults, in which faint ringing counted as noise too, and was continued with
---samples 6000 --steps 2000 --seed 1.
+--samples 6000 --steps 2000 --seed 1, and then with --samples 6000 --steps 1500 --seed 2 --only-codes.
 """
 
 import argparse
@@ -34,6 +34,7 @@ from train.small_networks.photo_samples import SOURCE_PX, Picture, Sample, draw_
 BATCH = 12
 PATCHES = 6
 LEARNING_RATE = 1.5e-3
+GENTLE_RATE = 3e-4
 REPORT_STEPS = 500
 
 QUANTILES = Controls(denoise=0.5, deblur=0.45, dehalo=0.45, deblock=0.5)
@@ -52,16 +53,16 @@ def draw_patches(picture: Picture, rng: Generator) -> Floats | None:
     return np.stack(usable) if len(usable) == PATCHES else None
 
 
-def draw_batch(samples: Sequence[Sample], rng: Generator) -> tuple[Tensor, Tensor]:
-    """Return patches and their amounts. Raises RecipeError."""
+def draw_batch(samples: Sequence[Sample], rng: Generator) -> tuple[Tensor, list[Sample]]:
+    """Return patches and their samples. Raises RecipeError."""
     patches = []
-    amounts = []
+    chosen = []
     for number in rng.integers(len(samples), size=100 * BATCH):
         if (drawn := draw_patches(samples[number].source, rng)) is not None:
             patches.append(drawn)
-            amounts.append(samples[number].amounts)
+            chosen.append(samples[number])
         if len(patches) == BATCH:
-            return torch.from_numpy(np.stack(patches)), torch.tensor(amounts)
+            return torch.from_numpy(np.stack(patches)), chosen
     raise RecipeError("the images are too flat to learn from")
 
 
@@ -72,14 +73,21 @@ def compute_loss(estimates: Tensor, amounts: Tensor) -> Tensor:
     return (weights * (errors + 3 * errors**2)).mean()
 
 
-def train_network(samples: Sequence[Sample], start: Path, steps: int, rng: Generator) -> EstimatorNetwork:
+def train_network(
+    samples: Sequence[Sample], start: Path, steps: int, rng: Generator, only_codes: bool = False
+) -> EstimatorNetwork:
     network = load_network(start)
+    former = load_network(start).requires_grad_(False).eval()
+    rate = GENTLE_RATE if only_codes else LEARNING_RATE
     optimizer = Muon(network.parameters(), 0, 0.1)
     errors = []
     for step in range(steps):
         for group in optimizer.param_groups:
-            group["lr"] = LEARNING_RATE * min((step + 1) / 50, 1 - step / steps)
-        patches, amounts = draw_batch(samples, rng)
+            group["lr"] = rate * min((step + 1) / 50, 1 - step / steps)
+        patches, chosen = draw_batch(samples, rng)
+        amounts = torch.tensor([sample.amounts for sample in chosen])
+        if only_codes:
+            amounts = amounts.where(torch.tensor([[sample.is_code] for sample in chosen]), former(patches))
         estimates = network(patches)
         optimizer.zero_grad()
         compute_loss(estimates, amounts).backward()
@@ -99,6 +107,7 @@ def main(words: Sequence[str] | None = None) -> None:
     parser.add_argument("--steps", type=int, default=7000)
     parser.add_argument("--start", type=Path, default=ESTIMATOR_FILE)
     parser.add_argument("--seed", type=int, default=0)
+    parser.add_argument("--only-codes", action="store_true", help="keep the start's estimates for other pictures")
     arguments = parser.parse_args(words)
     if min(arguments.samples, arguments.steps) < 1:
         parser.error("--samples and --steps must be 1 or more")
@@ -107,7 +116,9 @@ def main(words: Sequence[str] | None = None) -> None:
         with replacing(arguments.out) as part:  # first, so that a wrong path costs no time
             photographs = [read_training_image(path) for path in list_images(arguments.images)]
             samples = [draw_sample(photographs, rng) for _ in range(arguments.samples)]
-            part.write_bytes(stored(train_network(samples, arguments.start, arguments.steps, rng)))
+            part.write_bytes(
+                stored(train_network(samples, arguments.start, arguments.steps, rng, arguments.only_codes))
+            )
     except (OseDiffError, OSError) as error:
         sys.exit(f"error: {error}")
 

@@ -24,6 +24,8 @@ SOURCE_PX = 128
 TRUTH_PX = 2 * SOURCE_PX
 CLEAN_SHARE = 0.17
 PIXEL_ART_SHARE = 0.03
+CODE_SHARE = 0.06
+STATIC_SHARE = 0.02
 
 RINGING_GAIN = 7.0
 FAINT_RINGING = 0.8
@@ -31,14 +33,18 @@ FAINT_RINGING = 0.8
 
 
 class Sample(NamedTuple):
-    """Hold an RGB picture and the amounts of its damage."""
+    """Hold an RGB picture and the amounts of its damage. is_code: it shows a QR code or a barcode."""
 
     source: Picture
     amounts: Controls
+    is_code: bool = False
 
 
 def draw_sample(photographs: Sequence[Picture], rng: Generator) -> Sample:
-    truth = draw_truth(photographs, rng)
+    if rng.random() < STATIC_SHARE:  # which differs from a dense code only in its tones
+        return Sample(rng.integers(256, size=(SOURCE_PX, SOURCE_PX, 3), dtype=np.uint8), Controls(denoise=1))
+    is_code = rng.random() < CODE_SHARE
+    truth = draw_code(rng) if is_code else draw_truth(photographs, rng)
     if rng.random() < PIXEL_ART_SHARE:
         return Sample(make_pixel_art(truth, rng), Controls())
     signal = Signal(to_yuv(truth)[None])
@@ -48,7 +54,7 @@ def draw_sample(photographs: Sequence[Picture], rng: Generator) -> Sample:
     signal.resize(SOURCE_PX, SOURCE_PX, damage.draw_scaler(rng))
     if not is_clean and rng.random() < 0.45:
         compress(signal, rng)
-    return Sample(read_rgb(signal), measure_amounts(signal))
+    return Sample(read_rgb(signal), measure_amounts(signal), is_code)
 
 
 def draw_truth(photographs: Sequence[Picture], rng: Generator) -> Picture:
@@ -65,6 +71,16 @@ def draw_truth(photographs: Sequence[Picture], rng: Generator) -> Picture:
     if rng.random() < 0.5:
         truth = (truth - 128) * rng.uniform(0.6, 1.4) + rng.uniform(110, 160)
     return np.rint(truth).clip(0, 255).astype(np.uint8)
+
+
+def draw_code(rng: Generator) -> Picture:
+    """Return the dark and light squares of a QR code, or the bars of a barcode, whose contrast passes for halos."""
+    columns = int(TRUTH_PX / (2.5 * 8 ** rng.random() ** 1.5))
+    rows = 1 if rng.random() < 0.2 else columns
+    inks = np.array([3 * [0], 3 * [255]]) if rng.random() < 0.6 else rng.uniform((0, 170), (80, 255), (3, 2)).T
+    code = inks.astype(np.uint8)[rng.integers(2, size=(rows, columns))]
+    large = cv2.resize(code, (2 * TRUTH_PX,) * 2, interpolation=cv2.INTER_NEAREST)
+    return np.asarray(cv2.resize(large, (TRUTH_PX,) * 2, interpolation=cv2.INTER_AREA), np.uint8)
 
 
 def draw_crop(photograph: Picture, rng: Generator) -> Picture:
