@@ -5,8 +5,8 @@ A model's "first stage" is its compact network. docs/architecture.md says what e
 """
 
 from dataclasses import replace
-from pathlib import Path
 
+from image_core.models.download.raft import find_raft
 from image_core.upscalers.by_name import load_recurrence
 from image_core.upscalers.clips import ClipUpscaler
 from image_core.upscalers.interface import Upscaler
@@ -45,6 +45,7 @@ from osediff_video.stages.recurrent.live import LiveRestore
 from osediff_video.stages.recurrent.stage import Restore
 from osediff_video.stages.resize import Resize
 from osediff_video.stages.restore_color import RestoreColor
+from osediff_video.stages.strength import build_strength
 from osediff_video.stages.tape.dedot import Dedot
 from osediff_video.stages.temporal.anchors import LinkedAnchors
 from osediff_video.stages.temporal.blend import Blend
@@ -72,6 +73,7 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
         None if restore or model.has_detail else Resize(plan.upscaled_size),  # --model none
         Blend(scenes) if needs_blend and options.temporal != "off" else None,  # a generative model has its filter
         build_per_scene(scenes, "guard", Guard),  # puts back erased content; on by option or by the model's default
+        build_strength(scenes),  # blends the result of lite with a plain resize
         build_video_faces(scenes, plan.source),  # after the guard, which would take their new detail for an error
         build_per_scene(scenes, "stabilize", lambda _: Stabilize()),  # moves the result onto that path
         *plan.stages,  # the user's own
@@ -170,7 +172,7 @@ def load_flow_estimator(options: VideoOptions, model: Upscaler) -> Estimator | N
         return None
     from osediff_video.flow.raft import load_raft
 
-    return load_raft(Path(options.flow), model.device, model.report)
+    return load_raft(find_raft(options.flow), model.device, model.report)
 
 
 def find_pace(stages: list[Stage]) -> Pace | None:

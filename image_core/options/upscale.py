@@ -75,8 +75,8 @@ class UpscaleOptions:
         needs=(needs.LATENT, needs.GUIDANCE),
     )
     strength: float = option(
-        1.0, help="Amount of restoration; 0 is the least. With best and pisa-sr, the amount of added detail. "
-        "Only pisa-sr takes more than 1.", range=(0, MAX_STRENGTH),
+        1.0, help="Amount of restoration, from a plain resize at 0 to the whole result at 1. With best, sd21 and "
+        "pisa-sr, the amount of added detail. Only pisa-sr takes more than 1.", range=(0, MAX_STRENGTH),
         group=RESTORATION, short_help=True, per_scene=True, needs=(needs.STRENGTH, needs.NETWORK),
     )
     adaptive: bool = option(
@@ -113,7 +113,7 @@ class UpscaleOptions:
         group=LOADING, rare=True, web=False, needs=(needs.LATENT,),
     )
     fast: bool = option(
-        False, help="Skip the UNet, as --strength 0 does: lite looks softer and is hardly faster. For speed, use "
+        False, help="Skip the UNet: lite looks softer and is hardly faster. For speed, use "
         "--model fast.", group=LOADING, rare=True, web=False, commands=(),
         needs=(needs.LATENT, needs.WITHOUT_UNET),
     )

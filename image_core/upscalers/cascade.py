@@ -4,12 +4,12 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from image_core.images import Values, factor_between
+from image_core.images import ImageArray, Values, factor_between, peak
 from image_core.options.controls import CALIBRATIONS, given_controls
 from image_core.options.upscale import UpscaleOptions
-from image_core.upscalers.arrays import pull_back
+from image_core.upscalers.arrays import pull_back, quantize, upsample
 from image_core.upscalers.compact import CompactUpscaler
-from image_core.upscalers.interface import BlendProfile, Request, Size, Upscaler
+from image_core.upscalers.interface import BlendProfile, Prediction, Request, Size, Upscaler
 from image_core.upscalers.restored import RestoredUpscaler, strip_restoration_options
 
 LEAST_SHARE = 0.2
@@ -41,10 +41,23 @@ class Cascade(RestoredUpscaler):
 
     def choose_model_options(self, options: UpscaleOptions) -> UpscaleOptions:
         stripped = strip_restoration_options(options)
-        return replace(stripped, strength=options.strength, adaptive=options.adaptive, keep_tones=options.keep_tones)
+        return replace(stripped, adaptive=options.adaptive, keep_tones=options.keep_tones)
 
     def make_model_request(self, request: Request, size: Size) -> Request:  # noqa: ARG002
         return replace(request, mix=partial(self.combine, request))
+
+    def complete_prediction(self, request: Request, drawn: Prediction) -> Prediction:
+        """Apply the strength to an image. A video gets it after its temporal stages, from the stage `Strength`."""
+        if request.is_video or self.options.strength == 1:
+            return drawn
+        return Prediction.defer(request, partial(self.apply_strength, request.image, drawn))
+
+    def apply_strength(self, source: ImageArray, drawn: Prediction) -> Prediction:
+        image = drawn.complete().array()
+        size = image.shape[0], image.shape[1]
+        result = upsample(image, size)
+        pull_back(result, upsample(source, size), 1 - self.options.strength)
+        return Prediction(quantize(result, peak(image)))
 
     def combine(self, request: Request, start: Values, result: Values) -> None:
         """Move the generator's result for a video frame towards the upsampled start, in place."""

@@ -23,9 +23,9 @@ BYTES_PER_PIXEL = {"lite": 600, "kl": 7000, "tiny": 5300}
 
 def load(spec: LoadSpec) -> Upscaler:
     """Load a bundle with a one-step generator. Raises CheckpointError, or ModelNotFoundError where torch is missing."""
-    model = load_one_step(spec)
     if spec.bundle.config.kind != CASCADE:
-        return model
+        return load_one_step(spec)
+    model = load_one_step(replace(spec, options=replace(spec.options, strength=1.0)))
     compact = CompactUpscaler(
         spec if spec.dtype == "float16" else replace(spec, dtype="float32")
     )  # bfloat16 is too coarse

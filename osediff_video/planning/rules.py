@@ -7,6 +7,7 @@ from pathlib import Path
 from image_core.errors import CheckpointError, MediaError, OseDiffError
 from image_core.models.catalogue import find_model
 from image_core.models.download.faces import find_face_models
+from image_core.models.download.raft import find_raft
 from image_core.options import needs
 from image_core.options.capabilities import Capabilities
 from image_core.options.controls import given_controls
@@ -49,7 +50,8 @@ def judge_combinations(model: Capabilities, job: Job) -> Iterator[Objection | No
         yield judge_need(model, needs.LATENT, "uncertainty", "--uncertainty")
     for need in (needs.OSEDIFF, needs.TAGGER) if job.as_published else ():
         yield judge_need(model, need, "as_published", "--as-published")
-    if job.options.strength == 0 and not (model.has_first_stage and model.has_detail):  # a first stage still restores
+    scales_only_detail = model.has_first_stage and model.has_detail and not model.is_cascade
+    if job.options.strength == 0 and not scales_only_detail:
         for name in given_controls(job.options):
             yield Objection(name, f"--{name}", "--strength is 0")
 
@@ -94,9 +96,9 @@ def find_missing_models(prefilter: str | None, faces: str | None) -> list[OseDif
 
 
 def check_named_files(video: VideoOptions) -> None:
-    """Refuse a missing or unreadable file that an option names. Raises CheckpointError or MediaError."""
-    if video.flow != "dis" and video.temporal != "off" and not Path(video.flow).is_file():
-        raise CheckpointError(f"{video.flow}: no such file; expected weights of RAFT, or --flow dis, which needs none")
+    """Refuse a missing or unreadable file that an option names. Raises OseDiffError."""
+    if video.flow != "dis" and video.temporal != "off":
+        find_raft(video.flow)
     if video.cuts not in ("auto", "off"):
         read_cut_list(Path(video.cuts))
     if video.shots:

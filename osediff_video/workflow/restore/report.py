@@ -35,6 +35,7 @@ from osediff_video.workflow.restore.settings import DEFAULT_MODEL, SPECS
 NAME = "restore-report.html"
 STATIC = Path(__file__).parent / "static"
 MOST_UNFOLDED = 8
+SOFTER = "--strength", "0.6"
 HOW_TO_REDO = "<p>To follow a suggestion, open the file in the web UI and accept its hint, or run the command.</p>\n"
 
 
@@ -135,9 +136,18 @@ def format_record(output: Path, record: ResultRecord) -> Iterator[str]:
     for option, reason in restored.suggestions:
         yield f'<p class="suggestion">{escape(reason)}. Try {escape(name_controls(option))}.</p>\n'
         yield format_command([*command, *option.split()])
+    yield format_softer(restored, command)
     for note in restored.notes:
         yield f'<p class="note">{escape(name_controls(note))}</p>\n'
     yield "</article>\n"
+
+
+def format_softer(restored: Restored, command: Sequence[str]) -> str:
+    """Return how to make a result less sharp, folded; nothing if no model ran or the strength was chosen."""
+    if restored.model_name in ("", "none") or "--strength" in command:
+        return ""
+    advice = f"<p>Try {escape(name_controls(' '.join(SOFTER)))}.</p>\n" + format_command([*command, *SOFTER])
+    return f'<details class="softer"><summary>Too sharp?</summary>{advice}</details>\n'
 
 
 def format_pair(output: Path, record: Restored, size: int) -> Iterator[str]:

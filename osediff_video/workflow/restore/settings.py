@@ -126,5 +126,5 @@ def list_words(name: str, value: Any) -> list[str]:
     if name == "options":
         return [f"{spec.flag}={key}={setting}" for key, setting in value.items()]
     if name == "fast":  # which has no flag
-        return ["--strength", "0"] if value else []
+        return []
     return spec.words(value)
