@@ -1,0 +1,84 @@
+"""Run one function of this file by its name: a call of our Python API, or the same work with Pillow.
+
+Each function imports what it needs, since that is part of the time.
+"""
+
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+
+def read_frames() -> Iterator[Any]:
+    import av
+
+    with av.open("clip.mp4") as container:
+        for frame in container.decode(video=0):
+            yield frame.to_ndarray(format="rgb24")
+
+
+def probe() -> None:
+    from osediff_video import probe
+
+    probe("clip.mp4")
+
+
+def upscale() -> None:
+    from osediff_video import Encoding, upscale
+
+    upscale("clip.mp4", "out/a.mp4", scale=2, encoding=Encoding(preset="ultrafast"))
+
+
+def upscale_frames() -> None:
+    from osediff_video import upscale_frames
+
+    for _ in upscale_frames(read_frames(), scale=2):
+        pass
+
+
+def upscale_image() -> None:
+    from osediff_video import upscale_image
+
+    upscale_image("photo.jpg", "out/a.jpg", scale=2)
+
+
+def resize_file(source: Path | str, target: Path | str, factor: int = 2) -> None:
+    from PIL import Image
+
+    with Image.open(source) as image:
+        image.resize((factor * image.width, factor * image.height), Image.Resampling.LANCZOS).save(target, quality=95)
+
+
+def pillow_image() -> None:
+    resize_file("photo.jpg", "out/a.jpg")
+
+
+def pillow_png() -> None:
+    resize_file("photo.jpg", "out/a.png")
+
+
+def pillow_small() -> None:
+    resize_file("small.jpg", "out/a.jpg", factor=4)
+
+
+def pillow_folder() -> None:
+    for path in Path("photos").iterdir():
+        resize_file(path, Path("out", path.name))
+
+
+def pillow_headers() -> None:
+    from PIL import Image
+
+    for path in Path("photos").iterdir():
+        Image.open(path).close()
+
+
+def pillow_frames() -> None:
+    from PIL import Image
+
+    for image in map(Image.fromarray, read_frames()):
+        image.resize((2 * image.width, 2 * image.height), Image.Resampling.LANCZOS)
+
+
+if __name__ == "__main__":
+    globals()[sys.argv[1]]()
