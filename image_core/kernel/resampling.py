@@ -71,6 +71,17 @@ def make_bicubic_filter(old: int, new: int, channels: int, a: float = -0.5) -> F
     return interleave_taps(places, taps, channels)
 
 
+@lru_cache(64)
+def make_lanczos_filter(old: int, new: int, channels: int) -> Filter:
+    """Do as `make_bicubic_filter` for Pillow's Lanczos filter."""
+    width = max(1, old / new)
+    centres = (np.arange(new)[:, None] + 0.5) * old / new - 0.5
+    places = np.floor(centres - 3 * width) + 1 + np.arange(4 * math.ceil(1.5 * width))
+    distances = (places - centres) / width
+    taps = np.sinc(distances) * np.sinc(distances / 3) * (np.abs(distances) < 3) * (places >= 0) * (places < old)
+    return interleave_taps(places, taps, channels)
+
+
 def interleave_taps(places: NDArray[Any], taps: NDArray[Any], channels: int) -> Filter:
     """Return the filter with these taps, normalized, for each of the alternating channels."""
     weights = np.zeros((len(taps), channels * taps.shape[1]), np.float32)

@@ -2,12 +2,11 @@
 
 from collections.abc import Callable
 
-import numpy as np
-from PIL import Image
-
 from image_core.device.memory import Planner
 from image_core.engines.interface import LoadSpec
 from image_core.images import ImageArray
+from image_core.kernel.expression import read_plane
+from image_core.kernel.resampling import make_lanczos_filter
 from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.interface import Batch, Prediction, Size, Upscaler
 
@@ -29,11 +28,9 @@ class Lanczos(Upscaler):
 def resize_lanczos(image: ImageArray, size: Size) -> ImageArray:
     if image.shape[:2] == size:
         return image
-    result = np.empty_like(image, shape=(*size, 3), order="C")
-    for channel in range(3):  # Pillow has RGB of 8 bits only
-        plane = Image.fromarray(image[..., channel].astype(np.float32)).resize(size[::-1], Image.Resampling.LANCZOS)
-        result[..., channel] = np.rint(np.asarray(plane)).clip(0, np.iinfo(image.dtype).max)
-    return result
+    height, width = image.shape[:2]
+    filters = make_lanczos_filter(height, size[0], 1), make_lanczos_filter(width, size[1], 3)
+    return read_plane(image.reshape(height, -1), *filters).compute(8 * image.itemsize).reshape(*size, 3)
 
 
 def load(spec: LoadSpec) -> Upscaler:

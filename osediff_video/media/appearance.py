@@ -124,7 +124,8 @@ def compare_cell_means(
         reach = float(reach_s(source) / info.time_base)
         fields += [slice(0, None, 2), slice(1, None, 2)] if source.deinterlace and info.height > 8 else []
     known, is_grey = [], True
-    for frame in map(encoder.convert_frame, before):
+    needed = (frame for frame in before if any(abs(frame.pts - pts) <= reach for pts, _ in after))
+    for frame in map(encoder.convert_frame, needed):
         seen = Frame(frame.image) if encoder.color.matrix == RGB else frame
         known += [(frame.pts, levels(seen, cells, rows)) for rows in fields]
         is_grey = is_grey and saturation(frame) == 0

@@ -18,7 +18,8 @@ from osediff_video.options.specs import Layout
 from osediff_video.options.video import VideoOptions
 from osediff_video.sources.background import find_background
 from osediff_video.sources.open import open_source
-from osediff_video.types import MILLISECOND, Bookmark, Faults, Frame, ImageArray, Jump, Source, VideoInfo
+from osediff_video.types import MILLISECOND, Bookmark, Faults, Frame, ImageArray, Jump, Planes, Source, VideoInfo
+from osediff_video.types.planes import CENTER
 
 WIDEST_PX = 3840
 WIPE_S = 4.0
@@ -40,19 +41,43 @@ def compose(first: ImageArray, second: ImageArray, layout: Layout, time_s: float
     time_s: moves the line of a wipe.
     """
     height, width = common_size(first.shape[:2], second.shape[:2], layout)
-    left, right = (fitted(image, height, width, first.dtype == second.dtype == np.uint16) for image in (first, second))
+    is_deep = first.dtype == second.dtype == np.uint16
+    left, right = (fitted(image if is_deep else to_eight_bit(image), height, width) for image in (first, second))
+    edge = find_edge(layout, time_s, width)
+    return join(left, right, edge, np.iinfo(left.dtype).max)
+
+
+def compose_planes(first: Planes, second: Planes, layout: Layout, time_s: float, bit_depth: int) -> Planes:
+    """Do as `compose` without the detour through RGB, in the colours of the second. Both must be 4:2:0."""
+    height, width = common_size(first.y.shape, second.y.shape, layout)
+    left, right = (planes.converted(bit_depth, second.color, second.subsampling, CENTER) for planes in (first, second))
+    edge = find_edge(layout, time_s, width // 2)
+    white, grey = (second.color.coding(bit_depth) @ np.ones(4))[:2].round()
+    y = join(fitted(left.y, height, width), fitted(right.y, height, width), edge and 2 * edge, white)
+    half = height // 2, width // 2
+    u = join(fitted(left.u, *half), fitted(right.u, *half), edge, grey)
+    v = join(fitted(left.v, *half), fitted(right.v, *half), edge, grey)
+    return replace(right, y=y, u=u, v=v)
+
+
+def find_edge(layout: Layout, time_s: float, width: int) -> int | None:
+    """Return the column at which the second picture begins; None where both are shown whole."""
     if layout == "side":
-        return cast(ImageArray, np.concatenate([left, right], axis=1))
+        return None
     share = 0.5 if layout == "split" else 0.5 - 0.5 * math.cos(2 * math.pi * time_s / WIPE_S)
-    edge = round(share * width)
+    return round(share * width)
+
+
+def join(left: ImageArray, right: ImageArray, edge: int | None, line_value: float) -> ImageArray:
+    if edge is None:
+        return cast(ImageArray, np.concatenate([left, right], axis=1))
     result = right.copy()
     result[:, :edge] = left[:, :edge]
-    result[:, max(0, edge - LINE_PX // 2) : edge + LINE_PX // 2] = np.iinfo(result.dtype).max
+    result[:, max(0, edge - LINE_PX // 2) : edge + LINE_PX // 2] = line_value
     return result
 
 
-def fitted(image: ImageArray, height: int, width: int, deep: bool) -> ImageArray:
-    image = image if deep else to_eight_bit(image)
+def fitted(image: ImageArray, height: int, width: int) -> ImageArray:
     if image.shape[:2] == (height, width):
         return image
     smaller = image.shape[0] > height
@@ -108,8 +133,13 @@ class Comparison:
         else:
             pairs = zip(self.first.frames(skip), self.second.frames(skip), strict=False)
         for a, b in pairs:
-            image = compose(self.flatten(a), self.flatten(b), self.layout, float(b.pts * self.info.time_base))
-            yield Frame(image, b.pts, b.duration)
+            yield Frame(pixels=self.combine(a, b), pts=b.pts, duration=b.duration)
+
+    def combine(self, a: Frame, b: Frame) -> ImageArray | Planes:
+        time_s = float(b.pts * self.info.time_base)
+        if a.planes and b.planes and a.planes.subsampling == b.planes.subsampling == (2, 2) and self.background is None:
+            return compose_planes(a.planes, b.planes, self.layout, time_s, self.info.bit_depth)
+        return compose(self.flatten(a), self.flatten(b), self.layout, time_s)
 
     def flatten(self, frame: Frame) -> ImageArray:
         return convert_picture(frame.image, frame.alpha, self.info.color, self.background, keeps_color=True)

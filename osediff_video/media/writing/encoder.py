@@ -137,6 +137,9 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
         # frames and GIF are made of lossless RGB at the end
         info = replace(info, color=replace(info.color, matrix=RGB, guessed=False))
         codec, options = "ffv1", {}
+        is_plain = info.bit_depth <= 8 and not (info.alpha or encoding.pix_fmt) and max(width, height) in X265_SIDES
+        if suffix == ".gif" and is_plain:  # it reads its frames twice, and this takes a third of FFV1's time
+            codec, options = "libx264rgb", {"qp": "0", "preset": "ultrafast"}
     else:
         check_codec(codec)
         options = encoding.options_for(codec)
@@ -165,7 +168,8 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
     if suffix in ("", ".gif") and (note := describe_colors(info.color, picture_suffix)):
         (notes if picture_suffix == ".png" else losses).append(note)
     losses += extras_losses(info, codec, suffix)
-    notes += playback_notes(encoding, codec, pix_fmt, width, height, info.frame_rate)
+    if suffix != ".gif":
+        notes += playback_notes(encoding, codec, pix_fmt, width, height, info.frame_rate)
     if suffix == ".gif" and info.frame_rate > MOST_GIF_RATE:
         notes.append(f"a GIF shows at most {MOST_GIF_RATE} fps: extra frames are dropped")
     if info.color.guessed:

@@ -1,5 +1,6 @@
 """Export finished segments as a GIF."""
 
+import math
 from collections.abc import Iterator
 from fractions import Fraction
 from itertools import groupby, islice
@@ -28,6 +29,9 @@ from osediff_video.types import ImageArray
 
 LEAST_DELAY, LONGEST_DELAY = 2, 65535
 """In hundredths of a second, of a GIF. Browsers show an image with less for ten."""
+
+PALETTE_PIXELS = 100_000
+"""Of a larger frame, about so many are counted for its palette."""
 
 HUNDREDTH = Fraction(1, 100)
 
@@ -77,9 +81,9 @@ def export_gif(
 
 
 def in_srgb(frame: VideoFrame, plan: EncoderPlan) -> VideoFrame:
-    """Return a stored frame in the only colours that a GIF knows, in the same format."""
+    """Return a stored frame in the only colours that a GIF knows, in the plan's format."""
     if is_like_srgb(plan.color):
-        return frame
+        return frame.reformat(format=plan.pix_fmt)
     layout = choose_layout(plan)
     pixels = frame.to_ndarray(format=layout).copy()
     pixels[..., :3] = convert_picture(cast(ImageArray, pixels[..., :3]), None, plan.color, None)
@@ -111,11 +115,13 @@ def find_palettes(
     """Yield the palette of each scene, and its number of frames."""
     scenes = SceneColors()
     frames = (frame for frame, _ in stored_frames(folder, segments))
+    step = max(1, math.isqrt(plan.width * plan.height // PALETTE_PIXELS))
     done = 0
     for _, scene in groupby(frames, scenes.find_number):
         graph = Graph()
         maker = graph.add("palettegen", f"reserve_transparent={int(plan.alpha)}")
-        graph.link_nodes(video_buffer(graph, plan), maker, graph.add("buffersink")).configure()
+        sampler = graph.add("scale", f"ceil(iw/{step}):ceil(ih/{step}):flags=neighbor")
+        graph.link_nodes(video_buffer(graph, plan), sampler, maker, graph.add("buffersink")).configure()
         first = done
         for frame in scene:
             frame.pts, frame.time_base = done, NUMBERED

@@ -49,6 +49,8 @@ def choose_pix_fmt(info: VideoInfo, codec: str, alpha: bool, width: int, height:
         return f"yuv{'a' * alpha}444p10le" if is_full else "yuv422p10le"
     if codec in ("qtrle", "png"):
         return {"qtrle": ("rgb24", "argb"), "png": ("rgb24", "rgba")}[codec][alpha]
+    if codec == "libx264rgb":
+        return "bgr0"
     if codec == "ffv1":
         if info.color.matrix == RGB:
             return ("gbrap16le" if alpha else "gbrp16le") if deep else ("bgra" if alpha else "bgr0")

@@ -5,6 +5,7 @@ the estimate is corrected until it explains all of them when it is made small ag
 learnt, so nothing is invented.
 """
 
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import cast
@@ -54,10 +55,10 @@ def fuse_burst(frames: Sequence[ImageArray], at: int, height: int, width: int) -
         looks += [look] if look else []
     initial = read_luma(plain)
     estimate = initial.copy()
+    weight = sum(spread(look.share, look, estimate.shape) for look in looks) + np.float32(1e-3)
     for _ in range(ROUNDS):
-        lacking, weight = np.zeros_like(estimate), np.full_like(estimate, 1e-3)
-        for look in looks:
-            explain(estimate, look, lacking, weight)
+        averaged = average_pixels(estimate, moment.shape)
+        lacking = sum(spread(find_missing(averaged, look), look, estimate.shape) for look in looks)
         estimate += lacking / weight
         np.clip(estimate, 0, 255, out=estimate)
     result = plain + (estimate - initial)[..., None] * np.float32(peak(plain) / 255)
@@ -97,15 +98,36 @@ def sharpen(seen: Luma) -> Luma:
     return cast(Luma, cv2.addWeighted(seen, 1 + LENS_BLUR, cv2.GaussianBlur(seen, (0, 0), 0.8), -LENS_BLUR, 0))
 
 
-def explain(estimate: Luma, look: Look, lacking: Luma, weight: Luma) -> None:
-    """Add to `lacking` what the estimate lacks to explain one frame, and to `weight` how far that is trusted."""
-    small, large = look.luma.shape[::-1], estimate.shape[::-1]
-    matrix = scale_affine(look.matrix, large[0] / small[0], large[1] / small[1])
-    there = cv2.warpAffine(estimate, matrix, large, flags=cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE)
-    missing = (look.luma - cv2.resize(there, small, interpolation=cv2.INTER_AREA)) * look.share
-    for plane, total in ((missing, lacking), (look.share, weight)):
-        larger = cv2.resize(plane, large, interpolation=cv2.INTER_CUBIC)
-        total += cv2.warpAffine(larger, matrix, large, flags=cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP)
+def average_pixels(estimate: Luma, small: Sequence[int]) -> Luma:
+    """Return the mean over the area of a source pixel, at every place. It lies half a pixel off for even widths."""
+    down, across = (make_box(large / side) for large, side in zip(estimate.shape, small, strict=True))
+    return cast(Luma, cv2.sepFilter2D(estimate, -1, across, down, borderType=cv2.BORDER_REPLICATE))
+
+
+def make_box(width: float) -> NDArray[np.float32]:
+    """Return the taps of a mean over so many pixels, of which the outer two may count in part."""
+    taps = np.ones(math.ceil(width), np.float32)
+    np.subtract.at(taps, [0, -1], (len(taps) - width) / 2)
+    return taps / taps.sum()
+
+
+def find_missing(averaged: Luma, look: Look) -> Luma:
+    """Return what an estimate lacks to explain one frame, at the frame's size. averaged: from `average_pixels`."""
+    factors = np.divide(averaged.shape, look.luma.shape)[::-1]
+    to_moment = cv2.invertAffineTransform(look.matrix)
+    to_estimate = factors[:, None] * to_moment
+    to_estimate[:, 2] += (factors - 1) / 2 + (np.ceil(factors) + 1) % 2 / 2
+    flags = cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP
+    seen = cv2.warpAffine(averaged, to_estimate, look.luma.shape[::-1], flags=flags, borderMode=cv2.BORDER_REPLICATE)
+    return cast(Luma, (look.luma - seen) * look.share)
+
+
+def spread(plane: Luma, look: Look, shape: Sequence[int]) -> Luma:
+    """Return a plane of one frame on the estimate's grid."""
+    height, width = shape
+    matrix = scale_affine(look.matrix, width / plane.shape[1], height / len(plane))
+    larger = cv2.resize(plane, (width, height), interpolation=cv2.INTER_CUBIC)
+    return cast(Luma, cv2.warpAffine(larger, matrix, (width, height), flags=cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP))
 
 
 def scale_affine(matrix: NDArray[np.float32], across: float, down: float) -> NDArray[np.float64]:

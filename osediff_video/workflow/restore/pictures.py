@@ -8,7 +8,8 @@ import cv2
 import numpy as np
 from PIL import Image
 
-from image_core.images import ImageArray, to_eight_bit
+from image_core.images import ImageArray, scaled_size, to_eight_bit
+from image_core.upscalers.lanczos import resize_lanczos
 from osediff_video.files.privacy import is_owner_only
 from osediff_video.images.image_file import ImageFile, read_image
 from osediff_video.job.result_store import locate_part
@@ -51,8 +52,9 @@ def write_pictures(output: Path, task: Task, duration_s: float) -> None:
 
 
 def write_jpeg(picture: ImageArray, most_size: tuple[int, int], path: Path) -> None:
-    image = Image.fromarray(picture)
-    image.thumbnail(most_size, Image.Resampling.LANCZOS)
+    height, width = picture.shape[:2]
+    factor = min(1, most_size[0] / width, most_size[1] / height)
+    image = Image.fromarray(resize_lanczos(picture, scaled_size(height, width, factor)))
     image.save(path, quality=92, subsampling="4:4:4")  # artifacts would flatter the result
 
 
