@@ -9,7 +9,7 @@ import click
 from cli.help import OUTPUT, command, option
 from cli.printing import say, write
 from osediff_video.files.suffixes import is_image
-from osediff_video.metrics.names import METRICS
+from osediff_video.metrics.names import ALL_METRICS, METRICS, WITHOUT_REFERENCE
 
 if TYPE_CHECKING:
     from osediff_video.flow.estimate import Estimator
@@ -22,13 +22,13 @@ GROUP = "Metrics"
 def parse_metrics(ctx: click.Context, parameter: click.Parameter, text: str | None) -> tuple[str, ...]:
     """Return the names in a list with commas. Raises BadParameter."""
     if text is None:
-        return METRICS
-    return tuple(click.Choice(METRICS).convert(name.strip().lower(), parameter, ctx) for name in text.split(","))
+        return ()
+    return tuple(click.Choice(ALL_METRICS).convert(name.strip().lower(), parameter, ctx) for name in text.split(","))
 
 
 @command("eval")
 @click.argument("result", type=click.Path(path_type=Path))
-@click.argument("reference", type=click.Path(path_type=Path))
+@click.argument("reference", type=click.Path(path_type=Path), required=False)
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Print one JSON object on standard output.")
 @option(
     OUTPUT,
@@ -44,7 +44,7 @@ def parse_metrics(ctx: click.Context, parameter: click.Parameter, text: str | No
     "--metrics",
     callback=parse_metrics,
     metavar="NAME,...",
-    help=f"Built-in metrics to compute, out of {', '.join(METRICS)}.  [default: all]",
+    help=f"Built-in metrics to compute, out of {', '.join(ALL_METRICS)}.  [default: all that apply]",
 )
 @option(GROUP, "--paper", is_flag=True, help="Score the columns of the OSEDiff paper whose weights are installed.")
 @option(
@@ -68,12 +68,12 @@ def parse_metrics(ctx: click.Context, parameter: click.Parameter, text: str | No
     "--flow",
     default="dis",
     show_default=True,
-    metavar="dis|FILE",
-    help="Optical flow method for videos: dis needs no weights, FILE holds RAFT weights.",
+    metavar="dis|raft|FILE",
+    help="Optical flow method for videos, as in upscale.",
 )
 def eval(
     result: Path,
-    reference: Path,
+    reference: Path | None,
     lpips: Path | None,
     niqe: Path | None,
     also: tuple[str, ...],
@@ -88,7 +88,12 @@ def eval(
     """Score RESULT against REFERENCE: two videos, two images, or two folders of images.
 
     Images are paired by name, ignoring extensions and suffixes like _x4.
+    Without REFERENCE, the flicker and the detail of a video are measured.
     """
+    metrics = metrics or (METRICS if reference else WITHOUT_REFERENCE)
+    if reference is None:
+        given = {"--paper": paper, "--also": also, "--text": text, "--lpips": lpips, "--niqe": niqe}
+        refuse_without_reference(result, [*(flag for flag, value in given.items() if value), *metrics])
     if table_file is not None:
         check_table(table_file, overwrite)
 
@@ -99,7 +104,7 @@ def eval(
     of_pairs = [name for name in names if name != "fid"]
     scorers, missing = find_scorers(of_pairs, lpips, niqe, strict=not paper, text=text, with_lpips=with_lpips)
     table = score(result, reference, scorers, flow, [name for name in metrics if name in PAPER or not paper])
-    if "fid" in names:
+    if reference and "fid" in names:
         add_frechet(table, result, reference, strict=not paper)
     table.missing = missing | table.missing
     if paper:
@@ -115,15 +120,23 @@ def eval(
     tell(table, as_json)
 
 
-def score(result: Path, reference: Path, scorers: "Scorers", flow: str, names: list[str]) -> "Table":
+def refuse_without_reference(result: Path, asked: list[str]) -> None:
+    """Raise UsageError unless the flags and metrics can score a file by itself."""
+    if is_image(result):
+        raise click.UsageError("an image needs a REFERENCE; only videos are measured without one")
+    if needing := [name for name in asked if name not in WITHOUT_REFERENCE]:
+        raise click.UsageError(f"{needing[0]} needs a REFERENCE; without one there are {', '.join(WITHOUT_REFERENCE)}")
+
+
+def score(result: Path, reference: Path | None, scorers: "Scorers", flow: str, names: list[str]) -> "Table":
     """Score two images, two folders or two videos. Raises ImageError or MediaError."""
     from osediff_video.metrics.table import Table, score_folders, score_pair
     from osediff_video.workflow.inspect.scores import score_videos
 
-    if is_image(result) and result.is_file():
+    if reference and is_image(result) and result.is_file():
         row = score_pair(result, reference, scorers, names)
         return Table({result.name: row}, dict(row))
-    if result.is_dir() and reference.is_dir():
+    if reference and result.is_dir() and reference.is_dir():
         return score_folders(result, reference, scorers, names)
     return Table({}, score_videos(result, reference, scorers, find_estimator(flow), names, say))
 
@@ -163,6 +176,10 @@ def find_estimator(flow: str) -> "Estimator":
     if flow == "dis":
         return dense_flow
 
+    from image_core.models.download.raft import find_raft
+
+    weights = find_raft(flow)
+
     from osediff_video.flow.raft import load_raft  # imports torch
 
-    return load_raft(Path(flow))
+    return load_raft(weights)

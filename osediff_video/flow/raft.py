@@ -11,7 +11,6 @@ from torch import Tensor
 from torchvision.models.optical_flow import RAFT, raft_large, raft_small
 
 from image_core.device.memory import attempt, empty_cache
-from image_core.errors import CheckpointError
 from image_core.images import pad_to_multiple, to_tensor
 from image_core.storage.tensors import fill, read_checkpoint
 from osediff_video.flow.estimate import estimate_image_flow
@@ -98,11 +97,6 @@ def load_raft(path: Path, device: torch.device | str = "cpu", report: Callable[[
 
     path: a .pth or .safetensors file. Raises CheckpointError when it is neither or incomplete.
     """
-    if not path.is_file():
-        raise CheckpointError(
-            f"{path}: no such file; expected weights of RAFT (raft_large or raft_small of torchvision, or "
-            "raft-things.pth and its like), or --flow dis, which needs none"
-        )
     tensors = torchvision_names(read_checkpoint(path))
     network = (raft_large if "mask_predictor.conv.weight" in tensors else raft_small)(weights=None, progress=False)
     fill(network, tensors, f"{path}: not the weights of RAFT, large or small", strict=False)

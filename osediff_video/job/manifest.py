@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from image_core.errors import OutputError
+from image_core.models.download.raft import locate_raft
 from image_core.options.upscale import UpscaleOptions
 from image_core.storage.files import sha256
 from osediff_video.files.suffixes import HOLD_ROTATION
@@ -221,6 +222,7 @@ def build_manifest(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
     images, video = asdict(upscaler.options), asdict(plan.options)
     encoder = asdict(encoder_for_device(plan, upscaler.is_on_gpu))
     values = {**images, **video, **encoder, "model": upscaler.identity, "segment_frames": plan.segment_frames}
+    values["flow"] = str(locate_raft(values["flow"]))
     for name in ("cuts", "flow", "shots", "faces"):  # what a file says counts, not its name
         if values[name] and Path(values[name]).is_file():
             try:

@@ -7,7 +7,7 @@ import cv2
 import numpy as np
 
 from osediff_video.flow.estimate import Estimator
-from osediff_video.flow.warp import Flow, warp
+from osediff_video.flow.warp import Flow, get_positions, mask_inside, resize_flow, warp
 from osediff_video.metrics.image import Scorers, image_scores
 from osediff_video.metrics.names import METRICS
 from osediff_video.types import ImageArray
@@ -20,6 +20,8 @@ VIDEO_DEFINITIONS = {
     "tof": "px, TecoGAN: mean distance between Farneback flows of result and reference",
     "tlp": "TecoGAN: 100 x |LPIPS from frame to frame - the reference's|",
     "flicker": "8-bit code values: mean change from frame to frame where the reference stands still",
+    "flow_flicker": "8-bit code values: mean change from frame to frame along the motion; lower is steadier",
+    "detail": "8-bit code values: mean contrast of the finest detail; falls where flicker is only blurred away",
 }
 
 DIS_LEAST_SIDE_PX = 16  # what the coarsest patch of the estimator needs
@@ -78,6 +80,25 @@ def measure_flicker(previous: Pair, pair: Pair) -> tuple[float, float]:
     return count * sum(change) / 3, count
 
 
+def measure_flow_flicker(before: ImageArray, now: ImageArray, estimate: Estimator) -> tuple[float, float]:
+    """Return the summed change along the motion, outside occlusions, and the number of those pixels."""
+    # at half size, the flow follows objects rather than their flicker
+    small = half(now), half(before)
+    backward = estimate(*small)
+    size = now.shape[1], now.shape[0]
+    flow = resize_flow(backward, *now.shape[:2])
+    seen = cv2.resize(still_or_seen(backward, estimate(*small[::-1])).view(np.uint8), size)
+    seen[mask_inside(flow, get_positions(*now.shape[:2]) + flow) == 0] = 0
+    change = cv2.absdiff(warp(before.astype(np.float32), flow), now.astype(np.float32))
+    count = cv2.countNonZero(seen)
+    return count * sum(cv2.mean(change, seen)[:3]) / 3, count
+
+
+def measure_detail(image: ImageArray) -> float:
+    values = image.astype(np.float32)
+    return float(cv2.absdiff(values, cv2.GaussianBlur(values, (0, 0), 1)).mean())
+
+
 def farneback(before: ImageArray, now: ImageArray) -> Flow:
     """Estimate motion by Farnebäck's method with the parameters of TecoGAN's tOF."""
     a, b = (cv2.cvtColor(image.astype(np.uint8), cv2.COLOR_RGB2GRAY) for image in (before, now))
@@ -114,6 +135,8 @@ class VideoScores:
     def measure(self, pair: Pair, previous: Pair | None) -> Measured:
         """Score one frame. Threads may call this at once."""
         measured = {name: (score, 1.0) for name, score in image_scores(*pair, self.scorers, self.names).items()}
+        if "detail" in self.names:
+            measured["detail"] = measure_detail(pair.result), 1
         return measured if previous is None else measured | self.measure_step(previous, pair)
 
     def measure_step(self, previous: Pair, pair: Pair) -> Measured:
@@ -126,6 +149,8 @@ class VideoScores:
             measured |= self.measure_own_motion(half(previous.result), half(pair.result))
         if "flicker" in self.names:
             measured["flicker"] = measure_flicker(previous, pair)
+        if "flow_flicker" in self.names:
+            measured["flow_flicker"] = measure_flow_flicker(previous.result, pair.result, self.estimate)
         if "tof" in self.names:
             difference = farneback(previous.result, pair.result) - farneback(previous.reference, pair.reference)
             measured["tof"] = float(np.sqrt(square_length(difference)).mean()), 1

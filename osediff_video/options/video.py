@@ -108,8 +108,9 @@ class VideoOptions:
         range=(0, math.inf), group=UNCERTAINTY, rare=True, web=False, commands=WRITE_MAPS, images=True,
     )
     flow: str = option(
-        "dis", help="Optical flow method for --temporal and --fuse: dis needs no weights, a file holds RAFT weights.",
-        metavar="dis|FILE", group=TEMPORAL, rare=True, web=False, ignored_if=NO_TEMPORAL,
+        "dis", help="Optical flow method for --temporal and --fuse: dis needs no weights, raft needs `models pull "
+        "raft`, and a file holds other weights of RAFT.",
+        metavar="dis|raft|FILE", group=TEMPORAL, rare=True, web=False, ignored_if=NO_TEMPORAL,
     )
     cuts: str = option(
         "auto", help="Scene changes: auto detects them, off assumes none, a file lists their times, one per line.",

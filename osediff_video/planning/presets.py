@@ -161,7 +161,7 @@ def read_table(table: Mapping[str, Any], specs: Mapping[str, OptionSpec], folder
         if not specs[key].in_presets:
             raise ValueError(f"{key} is a matter of a single run; give it on the command line")
     settings = {key: parsed(specs[key], value) for key, value in table.items()}
-    if settings.get("flow", "dis") != "dis":
+    if settings.get("flow", "dis") not in ("dis", "raft"):
         settings["flow"] = str(folder / settings["flow"])
     if settings.get("faces") and (folder / settings["faces"]).is_file():
         settings["faces"] = str(folder / settings["faces"])

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from image_core.errors import OutputError
+from image_core.models.download.raft import locate_raft
 from image_core.storage.files import sha256
 from osediff_video.job.begin import plan_run
 from osediff_video.job.ending import confirm_result
@@ -137,7 +138,7 @@ def plan_video_job(task: Task, settings: FarmOptions) -> VideoJob:
 
 def named_files(options: VideoOptions) -> dict[str, Any]:
     """Return the options that name a file, which is found under the full name from any folder."""
-    names = {"cuts": options.cuts, "flow": options.flow, "shots": options.shots}
+    names = {"cuts": options.cuts, "flow": str(locate_raft(options.flow)), "shots": options.shots}
     return {option: str(Path(name).absolute()) for option, name in names.items() if name and Path(name).is_file()}
 
 

@@ -1,4 +1,4 @@
-"""Score two video files, with all cores."""
+"""Score a video file, with all cores."""
 
 import threading
 from collections.abc import Callable, Collection, Iterator
@@ -28,7 +28,7 @@ NETWORKS = threading.Lock()
 
 def score_videos(
     result: Path,
-    reference: Path,
+    reference: Path | None,
     scorers: Scorers,
     estimate: Estimator,
     names: Collection[str],
@@ -60,9 +60,12 @@ def score_videos(
 
 
 def pair_frames(
-    result: Path, reference: Path, finds_cuts: bool, report: Callable[[str], None]
+    result: Path, reference: Path | None, finds_cuts: bool, report: Callable[[str], None]
 ) -> Iterator[tuple[Frame, Frame]]:
-    """Yield the frames of both videos until one ends. Raises MediaError."""
+    """Yield the frames of both videos until one ends; without a reference, each frame twice. Raises MediaError."""
+    if reference is None:
+        yield from ((frame, frame) for frame in mark_cuts(open_source(result, VideoOptions())[0].frames()))
+        return
     first, second = (open_source(path, VideoOptions())[0] for path in (result, reference))
     a, b = first.info, second.info
     if (a.width, a.height) != (b.width, b.height):

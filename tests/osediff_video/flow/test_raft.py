@@ -11,6 +11,8 @@ from torchvision.models.optical_flow import raft_large, raft_small
 
 from cli.main import cli
 from image_core.errors import CheckpointError
+from image_core.models.download import raft
+from image_core.storage.files import sha256
 from osediff_video.flow.raft import load_raft, torchvision_names
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
@@ -118,3 +120,24 @@ def test_a_video_along_the_motion_of_raft(tmp_path, small):
     words = ["upscale", str(source), "-o", str(tmp_path / "new.mp4"), "--flow", str(tmp_path / "none.pth")]
     outcome = CliRunner().invoke(cli, words)
     assert outcome.exit_code == 1 and "no such file" in outcome.output and not (tmp_path / "new.mp4").exists()
+
+
+def test_raft_is_pulled_and_then_named_in_upscale_and_eval(small, hub, tmp_path, monkeypatch):
+    monkeypatch.setattr("platformdirs.user_data_path", lambda *_, **__: tmp_path / "data")
+    torch.save(state_of(raft_small), hub.root / "raft.pth")
+    monkeypatch.setattr(raft, "URL", f"{hub.address}/raft.pth")
+    monkeypatch.setattr(raft, "SHA256", sha256(hub.root / "raft.pth"))
+    source = str(write_video(tmp_path / "in.mp4", [0, 512], size=(32, 48)))
+
+    def run(*words):
+        return CliRunner().invoke(cli, words)
+
+    upscale = "upscale", source, "--scale", "2", "--codec", "ffv1", "-o"
+    for words in (*upscale, str(tmp_path / "named.mkv")), ("eval", source):
+        assert "models pull raft" in run(*words, "--flow", "raft").stderr
+    assert run("models", "pull", "raft").exit_code == 0
+    for name, flow in ("named.mkv", "raft"), ("file.mkv", str(small)):
+        assert run(*upscale, str(tmp_path / name), "--flow", flow).exit_code == 0
+    assert np.array_equal(read(tmp_path / "named.mkv")[-1].image, read(tmp_path / "file.mkv")[-1].image)
+    named, of_file, of_dis = (run("eval", source, "--flow", flow).stdout for flow in ("raft", str(small), "dis"))
+    assert named == of_file != of_dis
