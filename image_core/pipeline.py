@@ -6,27 +6,35 @@ from dataclasses import replace
 from functools import cached_property
 from importlib import import_module
 from itertools import groupby
-from typing import Any, NamedTuple, Self
+from pathlib import Path
+from typing import Any, NamedTuple, Self, cast
 
 import torch
 from torch import Tensor
 
 from image_core.bundle import Bundle, verify_bundle
 from image_core.device.choice import choose_device_name
+from image_core.device.transfer import download_images, upload_images
 from image_core.errors import CheckpointError
-from image_core.images import ImageArray, grey_as
+from image_core.images import ImageArray, grey_as, scaled_size
 from image_core.models.catalogue import find_model
+from image_core.models.save_generator import save_generator
 from image_core.options.upscale import ColorFix, UpscaleOptions
 from image_core.pipeline_images import OutputType, check_output_type, convert_inputs, convert_outputs
 from image_core.prompts.embedding import Prompts
+from image_core.step import Conditioning
 from image_core.upscalers.interface import Request, Upscaler
 from image_core.upscalers.load import load_bundle
+from image_core.upscalers.restored import RestoredUpscaler, find_one_step
 
 DTYPES = (torch.float32, torch.float16, torch.bfloat16)
 
 
 class OSEDiffPipelineOutput(NamedTuple):
-    """Hold the results: a list of PIL images, an array (B, H, W, 3), or a tensor (B, 3, H, W); floats are 0 to 1."""
+    """Hold the results: a list of PIL images, an array (B, H, W, 3), or a tensor (B, 3, H, W); floats are 0 to 1.
+
+    For `output_type="latent"`, the tensor is what `generator.decode` takes, (B, C, H / 8, W / 8).
+    """
 
     images: Any
 
@@ -34,7 +42,9 @@ class OSEDiffPipelineOutput(NamedTuple):
 class OSEDiffPipeline:
     """Upscale images with a one-step model. Create one with `from_pretrained`.
 
-    generator: the `nn.Module` that a call runs. Gradients pass through it, and changes to its weights take effect.
+    generator: the encoder, the UNet and the decoder that a call runs on the result of `upsample`. Gradients pass
+        through it, and changes to its weights take effect.
+    unet, vae: its parts, where it has them.
     """
 
     def __init__(self, bundle: Bundle, dtype: torch.dtype = torch.float32) -> None:
@@ -63,6 +73,23 @@ class OSEDiffPipeline:
     def generator(self) -> Any:
         return self._generator
 
+    @property
+    def unet(self) -> Any:
+        return self.generator.unet
+
+    @property
+    def vae(self) -> Any:
+        if not self.bundle.kind.is_diffusion:
+            raise AttributeError(f"{self.bundle.config.name} has no VAE, only generator.decoder")
+        return getattr(self.generator.autoencoder, "vae", self.generator.autoencoder)
+
+    def save_pretrained(self, folder: str | os.PathLike[str]) -> None:
+        """Write the model with its present weights, for `from_pretrained` and `--model`. LoRA stays merged.
+
+        Raises OutputError if the folder holds anything.
+        """
+        save_generator(self.generator, self.bundle, Path(folder))
+
     def to(self, device: torch.device | str | torch.dtype | None = None, dtype: torch.dtype | None = None) -> Self:
         """Move or cast the model in place. Layers that need float32 keep it. Raises ModelNotFoundError."""
         if isinstance(device, torch.dtype):
@@ -88,6 +115,32 @@ class OSEDiffPipeline:
             raise CheckpointError(f"{self.bundle.config.name} takes no prompt; call its generator with the image alone")
         return Prompts(self.bundle, self.device, self.dtype)(prompt)
 
+    def upsample(self, image: Any, scale: float | None = None) -> Tensor:
+        """Return what a call gives to `generator`: (B, 3, H, W) from -1 to 1, padded to multiples of 8.
+
+        That is the bicubic upsampling of the images; with `lite`, of their restoration, which has no gradients.
+        The arguments are those of a call. Raises as a call does.
+        """
+        images = convert_inputs(image)
+        check_output_type("latent", images)
+        upscaler = self.upscaler.with_options(UpscaleOptions(self.bundle.config.scale if scale is None else scale))
+        model = find_one_step(upscaler, "upsample")
+        height, width = images[0].shape[:2]
+        size = scaled_size(height, width, upscaler.options.scale)
+        requests = [Request(source) for source in images]
+        if isinstance(upscaler, RestoredUpscaler):
+            requests = [upscaler.restore(request, size)[1] for request in requests]
+        return upload_images([model.make_inputs(request, size).padded for request in requests], self.device)
+
+    @torch.no_grad()
+    def predict_latent(self, image: ImageArray, options: UpscaleOptions) -> Tensor:
+        """Return the clean latent of one image, computed without tiles."""
+        model = find_one_step(self.upscaler.with_options(options), 'output_type="latent"')
+        upsampled = self.upsample(image, options.scale)
+        embedding = model.choose_embedding([], download_images(upsampled))
+        conditioning = Conditioning(embedding, options.strength, model.negative, options.guidance, options.fidelity)
+        return cast(Tensor, self.generator.restore_latent(self.generator.encode(upsampled), conditioning))
+
     def __call__(
         self,
         image: Any,
@@ -106,7 +159,7 @@ class OSEDiffPipeline:
         image: a PIL image, an array (H, W, 3) or a tensor (3, H, W), or a batch or list of them. Floats are 0 to 1.
         prompt: one for all images, or one for each. It replaces the tags of a model with a tagger.
         scale: None is the model's own factor.
-        output_type: "pil", "np" or "pt".
+        output_type: "pil", "np", "pt" or "latent".
 
         The other arguments are those of `UpscaleOptions`. Raises TypeError or ValueError for a wrong argument,
         CheckpointError for one that the model lacks.
@@ -124,8 +177,11 @@ class OSEDiffPipeline:
             guidance=guidance_scale,
             color_fix=color_fix,
         )
-        results: list[ImageArray] = []
         pairs = zip(prompts, images, strict=True)
+        if output_type == "latent":
+            latents = [self.predict_latent(source, replace(options, prompt=text)) for text, source in pairs]
+            return OSEDiffPipelineOutput(torch.cat(latents))
+        results: list[ImageArray] = []
         for (text, *_), batch in groupby(pairs, lambda pair: (pair[0], pair[1].shape, pair[1].dtype)):
             requests = [Request(source, deep=output_type != "pil") for _, source in batch]
             upscaler = self.upscaler.with_options(replace(options, prompt=text))

@@ -11,7 +11,7 @@ from torch import Tensor
 
 from image_core.images import ImageArray, peak, to_eight_bit
 
-OutputType = Literal["pil", "np", "pt"]
+OutputType = Literal["pil", "np", "pt", "latent"]
 
 RANGE_TOLERANCE = 1e-3
 """By which rounding may have taken floats outside 0 to 1."""

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from image_core.models.download.requirements import Requirement
     from image_core.options.spec import OptionSpec
     from image_core.options.upscale import AsPublished, UpscaleOptions
+    from image_core.pipeline import OSEDiffPipeline
     from image_core.upscalers.interface import Upscaler
     from osediff_video.api import load_upscaler, upscale, upscale_frames, upscale_image
     from osediff_video.job.folder import discard_unfinished, unfinished_frames
@@ -81,6 +82,7 @@ __all__ = [  # noqa: RUF022 - in the order of `sorted`
     "ModelInfo",
     "ModelNotFoundError",
     "ModelVerdict",
+    "OSEDiffPipeline",
     "OptionSpec",
     "OseDiffError",
     "OtherJobError",
@@ -150,6 +152,7 @@ _MODULES = {
     "ModelCache": "osediff_video.workflow.batch.models",
     "ModelInfo": "osediff_video.workflow.models.listing",
     "ModelVerdict": "osediff_video.workflow.models.verdict",
+    "OSEDiffPipeline": "image_core",
     "OptionSpec": "image_core.options.spec",
     "Outcome": "osediff_video.workflow.batch.task",
     "Preset": "osediff_video.planning.presets",

@@ -21,14 +21,14 @@ from image_core.upscalers.auto import AutoUpscaler, Candidates
 from image_core.upscalers.chained import AddedDetail
 from image_core.upscalers.choice import Choice, automatic_models, choose_model, runs_on_vulkan
 from image_core.upscalers.compact import CompactUpscaler
-from image_core.upscalers.interface import Upscaler
+from image_core.upscalers.interface import TorchModel, Upscaler
 from image_core.upscalers.load import load_bundle
 from image_core.upscalers.restored import strip_restoration_options
 
 
 @check_arguments
 def load_upscaler(
-    model: AnyPath = "auto",
+    model: AnyPath | TorchModel = "auto",
     options: UpscaleOptions | None = None,
     *,
     device: str = "auto",
@@ -42,6 +42,8 @@ def load_upscaler(
     model: a name such as "fast", "standard" or "best", a bundle folder, or a community model (PyTorch weights or
         ONNX). "auto", which is "standard", is sd21 where it is installed and has a GPU, else lite-x2 up to a factor
         of 3 and lite above. "auto-crisp" never takes sd21, and "auto-faithful" takes the faithful models.
+        An `nn.Module` or a descriptor of spandrel is copied, and runs on torch at its own scale unless one is set. It
+        maps (1, 3, H, W) in 0 to 1 to the same, a whole number of times as large.
     options: settings for each image. Without them the scale is the model's; with them it is theirs, 4 unless set, so
         write `UpscaleOptions(scale=2, strength=0.9)` for an x2 model.
     device: as in `upscale`.
@@ -54,9 +56,15 @@ def load_upscaler(
     Raises ModelNotFoundError for a model or device that is not here, CheckpointError for damaged weights, TypeError or
     ValueError for a wrong argument.
     """
+    report = report or (lambda _: None)
+    if isinstance(model, TorchModel):
+        from image_core.upscalers.torch_module import ModuleUpscaler
+
+        if engine not in ("auto", "torch"):
+            raise ValueError(f"engine: a module runs only on torch, got {engine!r}")
+        return ModuleUpscaler(model, options, device, precision, report)
     model = str(model)
     given = options or UpscaleOptions()
-    report = report or (lambda _: None)
     if given.compile and engine == "auto":
         engine = "torch"
     load_before = cache(partial(load_prefilter, given, report))  # once for both models of an automatic name

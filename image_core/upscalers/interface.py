@@ -4,7 +4,7 @@ import copy
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import TYPE_CHECKING, Any, NamedTuple, Self
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, Self, runtime_checkable
 
 import numpy as np
 
@@ -136,6 +136,15 @@ class BlendProfile(NamedTuple):
     holds_still: bool = False
 
 
+@runtime_checkable
+class TorchModel(Protocol):
+    """Stand for an `nn.Module` or a descriptor of spandrel, without importing either library."""
+
+    def __call__(self, image: Any, /) -> Any: ...
+
+    def eval(self) -> Any: ...
+
+
 class Upscaler:
     """Upscale batches of images with a loaded model and its settings. Knows nothing of files or time.
 
@@ -232,8 +241,9 @@ class Upscaler:
 
         Returns one array for each image, `options.scale` times as large, of the same type. This runs the model alone:
         `upscale_image` also applies `restore_color` and `faces`.
-        Raises OutOfMemoryError when not even the smallest tile fits.
+        Raises TypeError for other images, OutOfMemoryError when not even the smallest tile fits.
         """
+        check_images(images)
         model = self.for_factor(factor_between(images[0].shape, size) if size and images else self.options.scale)
         images = model.prefilter(images) if model.prefilter else images
         predictions = model.predict([Request(image) for image in images], size)
@@ -364,3 +374,13 @@ class Upscaler:
             require_torch(feature, "leave it out")
         require(self.capabilities, LATENT, feature)
         return self
+
+
+def check_images(images: Sequence[Any]) -> None:
+    """Raise TypeError unless all are RGB arrays of integers."""
+    for image in images:
+        if not (isinstance(image, np.ndarray) and image.dtype in (np.uint8, np.uint16) and image.shape[2:] == (3,)):
+            raise TypeError(
+                "images: expected a list of arrays (H, W, 3) of uint8 or uint16; upscale_image takes one array or "
+                "PIL image, and OSEDiffPipeline takes tensors"
+            )

@@ -15,7 +15,15 @@ from image_core.options.upscale import AsPublished, Engine, Precision, UpscaleOp
 from image_core.reporting.remarks import add_prefix
 from image_core.upscalers.interface import Size, Upscaler
 from osediff_video.api.errors import naming_arguments
-from osediff_video.api.loading import Backend, as_path, complete_options, load_for_job, note_default_scale
+from osediff_video.api.loading import (
+    Backend,
+    Model,
+    adopt_module,
+    as_path,
+    complete_options,
+    load_for_job,
+    note_default_scale,
+)
 from osediff_video.chain import list_image_stages
 from osediff_video.files.target import default_image_target
 from osediff_video.images.held import Held, give_image, take_image
@@ -30,7 +38,7 @@ from osediff_video.stage import Stage, checked_stages
 def upscale_image(
     source: Held,
     *,
-    model: AnyPath | Upscaler = ...,
+    model: Model = ...,
     scale: float | None = ...,
     size: str | int | None = ...,
     options: UpscaleOptions | None = ...,
@@ -46,7 +54,7 @@ def upscale_image(
     source: AnyPath,
     target: AnyPath | None = None,
     *,
-    model: AnyPath | Upscaler = ...,
+    model: Model = ...,
     scale: float | None = ...,
     size: str | int | None = ...,
     overwrite: bool = ...,
@@ -66,7 +74,7 @@ def upscale_image(
     source: ImageArray | Image.Image | AnyPath,
     target: AnyPath | None = None,
     *,
-    model: AnyPath | Upscaler = "auto",
+    model: Model = "auto",
     scale: float | None = None,
     size: str | int | None = None,
     overwrite: bool = False,
@@ -109,12 +117,14 @@ def upscale_image(
     from osediff_video.run.image import run_image
 
     check_argument("source", source, np.ndarray | Image.Image | AnyPath)  # the decorator cannot test `ImageArray`
+    backend = Backend(device, precision, engine)
+    model, options = adopt_module(model, options, backend, report)
     settings = complete_options(model, scale, options)
     if scale is None and size is None:
         note_default_scale(model, options, report)
     stages = checked_stages(stages)
     size = None if size is None else str(size)
-    load = partial(load_for_job, model, settings, None, backend=Backend(device, precision, engine), report=report)
+    load = partial(load_for_job, model, settings, None, backend=backend, report=report)
     if as_published is not None:
         if stages:
             raise ValueError("stages: as_published follows the published code alone; leave one of them out")

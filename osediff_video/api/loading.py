@@ -12,9 +12,11 @@ from image_core.models.catalogue import advised_scale
 from image_core.options.arguments import AnyPath
 from image_core.options.upscale import Engine, Precision, UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
-from image_core.upscalers.interface import Upscaler
+from image_core.upscalers.interface import TorchModel, Upscaler
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.resolve import resolve_job
+
+Model = AnyPath | Upscaler | TorchModel
 
 
 class Backend(NamedTuple):
@@ -30,6 +32,15 @@ def as_path(value: object, name: str) -> Path:
     if isinstance(value, PathLike):
         return Path(value)
     raise TypeError(f"{name}: expected a str or a path, got {value!r} of type {type(value).__name__}")
+
+
+def adopt_module(
+    model: Model, options: UpscaleOptions | None, backend: Backend, report: Callable[[str], None] | None
+) -> tuple[AnyPath | Upscaler, UpscaleOptions | None]:
+    """Return a torch module as an upscaler that holds the options, and other models as they are."""
+    if isinstance(model, TorchModel):
+        return load_upscaler(model, options, report=report, **backend._asdict()), None
+    return model, options
 
 
 def complete_options(model: AnyPath | Upscaler, scale: float | None, options: UpscaleOptions | None) -> UpscaleOptions:
@@ -49,16 +60,14 @@ def has_default_scale(options: UpscaleOptions) -> bool:
     return options.scale is UpscaleOptions.scale
 
 
-def leaves_scale_open(model: AnyPath | Upscaler, scale: float | None, options: UpscaleOptions | None) -> bool:
+def leaves_scale_open(model: Model, scale: float | None, options: UpscaleOptions | None) -> bool:
     """Return whether no argument gives a scale. A loaded model has its own."""
     return scale is None and not isinstance(model, Upscaler) and (options is None or has_default_scale(options))
 
 
-def note_default_scale(
-    model: AnyPath | Upscaler, options: UpscaleOptions | None, report: Callable[[str], None] | None
-) -> None:
+def note_default_scale(model: Model, options: UpscaleOptions | None, report: Callable[[str], None] | None) -> None:
     """Report where the default scale of `options` overrides the model's. Without `report`, the note is logged."""
-    if options is None or isinstance(model, Upscaler) or not has_default_scale(options):
+    if options is None or isinstance(model, Upscaler | TorchModel) or not has_default_scale(options):
         return
     if (advised := advised_scale(str(model))) != options.scale:
         tell = report or logging.getLogger("osediff_video").warning
@@ -69,7 +78,9 @@ def note_default_scale(
 
 
 @wraps(load_upscaler, assigned=("__name__", "__doc__", "__annotations__"))  # with its own path, it can be pickled
-def load_with_note(model: AnyPath = "auto", options: UpscaleOptions | None = None, **named: Any) -> Upscaler:
+def load_with_note(
+    model: AnyPath | TorchModel = "auto", options: UpscaleOptions | None = None, **named: Any
+) -> Upscaler:
     """Add the note to the public `load_upscaler` only: the package also loads models with an unused scale."""
     upscaler = load_upscaler(model, options, **named)
     if not named.get("any_factor"):

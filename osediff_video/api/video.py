@@ -15,6 +15,8 @@ from osediff_video.api.errors import naming_arguments
 from osediff_video.api.folders import refuse_clips
 from osediff_video.api.loading import (
     Backend,
+    Model,
+    adopt_module,
     as_path,
     complete_options,
     leaves_scale_open,
@@ -54,7 +56,7 @@ def upscale(
     source: AnyPath,
     target: AnyPath | None = None,
     *,
-    model: AnyPath | Upscaler = "auto",
+    model: Model = "auto",
     scale: float | None = None,
     overwrite: bool = False,
     progress: Callable[[Progress], None] | None = None,
@@ -76,7 +78,8 @@ def upscale(
     source: a video, an image sequence, or "-" for standard input; never changed. For a folder of videos, see
         `restore` and `list_videos`.
     target: a video, an image sequence, or "-" for standard output; None is beside the source, such as in_x4.mp4.
-    model: a name, a bundle folder, a community weights file, or a loaded `Upscaler` with its options.
+    model: a name, a bundle folder, a community weights file, a torch module (see `load_upscaler`), or a loaded
+        `Upscaler` with its options.
     scale: output size / input size, 1 to 8; None is that of `options` if it is set there, or else the model's
         (4 for auto, 2 for lite-x2), lowered to keep both sides within 4096 pixels.
     overwrite: replace an earlier result at the target. An edited result, or any other file, is moved aside.
@@ -105,6 +108,8 @@ def upscale(
     video = video if scale is None else replace(video, auto_size=False)
     video = video if size is None else replace(video, size=size)
     is_open = leaves_scale_open(model, scale, options)
+    backend = Backend(device, precision, engine)
+    model, options = adopt_module(model, options, backend, report)
     if preset is not None:
         is_open = is_open and "scale" not in read_preset(Path(preset)).given
         model, options, video, encoding = apply_preset(preset, Arguments(model, options, video, encoding), scale)
@@ -126,7 +131,6 @@ def upscale(
     order = replace(
         order, target=output, scale=settings.scale, stages=checked_stages(stages), keeps_private=target is None
     )
-    backend = Backend(device, precision, engine)
 
     def load_model(plan: VideoPlan) -> Upscaler:
         factor = deciding_factor(plan)
@@ -150,7 +154,7 @@ def upscale(
 def upscale_frames(
     frames: Iterable[Held],
     *,
-    model: AnyPath | Upscaler = "auto",
+    model: Model = "auto",
     scale: float | None = None,
     fps: Fraction | float = 25,
     options: UpscaleOptions | None = None,
@@ -185,6 +189,8 @@ def upscale_frames(
     """
     video = video or VideoOptions()
     video = video if size is None else replace(video, size=size)
+    backend = Backend(device, precision, engine)
+    model, options = adopt_module(model, options, backend, report)
     settings = complete_options(model, scale, options)
     if scale is None and not video.size:
         note_default_scale(model, options, report)
@@ -204,7 +210,7 @@ def upscale_frames(
     # planned as a pipe, which comes once too; what it would encode is not used
     order = Order(PIPE, PIPE, settings.scale, options=replace(video, pipe_format="y4m"), stages=checked_stages(stages))
     plan = plan_pipe(source, order, height, width)
-    loaded = load_for_job(model, settings, video, deciding_factor(plan), Backend(device, precision, engine), report)
+    loaded = load_for_job(model, settings, video, deciding_factor(plan), backend, report)
     upscaler = choose_job_model(plan, loaded)
     report_clips(plan, upscaler)
     pipeline = build_pipeline(plan, upscaler)

@@ -6,7 +6,7 @@ import torch
 from PIL import Image
 
 from image_core import OSEDiffPipeline
-from image_core.errors import CheckpointError, ModelNotFoundError
+from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
 from image_core.upscalers.by_name import load_upscaler
 from tests.support.tiny_lite import sample_images
 
@@ -68,7 +68,7 @@ def test_sizes_may_differ_and_16_bit_grey_keeps_its_tone(lite):
         (IMAGES, {"prompt": [""]}, "1 prompts for 2"),
         (IMAGES, {"prompt": "a cat"}, "leave the prompt out"),
         (IMAGES, {"fidelity": 0.5}, "fidelity"),
-        (IMAGES, {"output_type": "latent"}, "output_type"),
+        (IMAGES, {"output_type": "tensor"}, "output_type"),
         ([IMAGES[0], IMAGES[1][1:]], {"output_type": "pt"}, "one size"),
     ],
 )
@@ -107,3 +107,39 @@ def test_each_image_may_have_its_own_prompt(tiny_bundle):
     cat, dog = pipe(2 * IMAGES[:1], ["a cat", "a dog"]).images
     assert cat != dog == pipe(IMAGES[0], prompt="a dog").images[0]
     assert dog != pipe(IMAGES[0], "a dog", negative_prompt="a cat", guidance_scale=3).images[0]
+
+
+@pytest.mark.parametrize("name", ["lite", "sd21"])
+def test_the_parts_and_the_latent_give_the_result_of_a_call(tiny_bundle, name):
+    pipe = OSEDiffPipeline.from_pretrained("lite" if name == "lite" else tiny_bundle.path)
+    assert {*pipe.unet.parameters(), *pipe.vae.parameters()} == set(pipe.generator.parameters())
+    called = 2 * pipe(IMAGES, color_fix="none", output_type="pt").images - 1
+    upsampled = pipe.upsample(IMAGES)
+    generated = pipe.generator(upsampled, pipe.encode_prompt())
+    decoded = pipe.generator.decode(pipe(IMAGES, output_type="latent").images, upsampled)
+    assert generated.requires_grad
+    for result in (generated, decoded):
+        assert (result - called).abs().max() < 1 / 255
+
+
+@pytest.mark.parametrize(("name", "dtype"), [("lite", torch.float32), ("sd21", torch.float32), ("sd21", torch.float16)])
+def test_a_saved_model_has_the_trained_weights(tiny_bundle, tmp_path, name, dtype):
+    pipe = OSEDiffPipeline.from_pretrained("lite" if name == "lite" else tiny_bundle.path, dtype=dtype)
+    with torch.no_grad():
+        for parameter in pipe.generator.parameters():
+            parameter.mul_(1.02)
+    pipe.save_pretrained(tmp_path)
+    saved = OSEDiffPipeline.from_pretrained(tmp_path, dtype=dtype)
+    weights = saved.generator.state_dict(), pipe.generator.state_dict()
+    torch.testing.assert_close(*weights, rtol=torch.finfo(dtype).eps, atol=1e-7)
+    if dtype == torch.float32:
+        loaded = load_upscaler(tmp_path, device="cpu", precision="fp32")(IMAGES)
+        assert np.abs(np.stack(pipe(IMAGES).images).astype(int) - loaded).max() <= 1
+    with pytest.raises(OutputError, match="exists"):
+        pipe.save_pretrained(tmp_path)
+
+
+@pytest.mark.parametrize("images", [TENSORS, [TENSORS[0]], IMAGES[0], [IMAGES[0] / 255]])
+def test_an_upscaler_names_what_takes_other_images(images):
+    with pytest.raises(TypeError, match="OSEDiffPipeline"):
+        load_upscaler("lite")(images)

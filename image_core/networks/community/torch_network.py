@@ -51,9 +51,7 @@ class TorchNetwork:
         self.module.requires_grad_(False).eval()
         if not all(is_finite(parameter) for parameter in self.module.parameters()):
             raise CheckpointError(f"{where}: holds values that are no finite numbers: damaged; get the model again")
-        has_attention = any(isinstance(layer, nn.Linear) for layer in self.module.modules())
-        self.bytes_per_pixel = BYTES_PER_PIXEL["attention" if has_attention else "convolutions"]
-        self.bytes_per_pixel *= X1_MEMORY if self.scale == 1 else 1
+        self.bytes_per_pixel = estimate_bytes_per_pixel(self.module, self.scale)
         self.parameter = next(one for one in self.module.parameters() if one.is_floating_point())
 
     def __call__(self, image: Tensor) -> Tensor:
@@ -72,6 +70,11 @@ class TorchNetwork:
         if [type(layer) for layer in layers] != [nn.Conv2d, nn.PReLU] * (len(layers) // 2) + [nn.Conv2d]:
             return []
         return [*map(convert_conv, layers[::2], layers[1::2]), convert_conv(layers[-1])]
+
+
+def estimate_bytes_per_pixel(module: nn.Module, scale: int) -> int:
+    has_attention = any(isinstance(layer, nn.Linear) for layer in module.modules())
+    return BYTES_PER_PIXEL["attention" if has_attention else "convolutions"] * (X1_MEMORY if scale == 1 else 1)
 
 
 def recognize_network(state: dict[str, Tensor], where: str) -> Any:

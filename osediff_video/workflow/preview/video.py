@@ -15,7 +15,15 @@ from image_core.reporting.activity import doing, get_activity
 from image_core.reporting.callbacks import passing_errors
 from image_core.upscalers.interface import Upscaler
 from osediff_video.api.folders import refuse_clips
-from osediff_video.api.loading import Backend, as_path, complete_options, leaves_scale_open, load_for_job
+from osediff_video.api.loading import (
+    Backend,
+    Model,
+    adopt_module,
+    as_path,
+    complete_options,
+    leaves_scale_open,
+    load_for_job,
+)
 from osediff_video.chain import list_image_stages
 from osediff_video.files.suffixes import ending
 from osediff_video.images.grey import keep_grey
@@ -76,7 +84,7 @@ def preview(
     source: AnyPath,
     folder: AnyPath,
     *,
-    model: AnyPath | Upscaler = "auto",
+    model: Model = "auto",
     at_s: float | Fraction | None = None,
     seconds: float = 3.0,
     suffix: str = ".mkv",
@@ -110,11 +118,13 @@ def preview(
     refuse_clips(origin)
     video = video or VideoOptions()
     is_image = is_single_image(origin)
+    is_open = leaves_scale_open(model, None, options)
+    backend = Backend(device, precision)
+    model, options = adopt_module(model, options, backend, report)
     settings = complete_options(model, None, None if isinstance(model, Upscaler) else options)
-    if leaves_scale_open(model, None, options) and not (is_image or video.effective_size):
+    if is_open and not (is_image or video.effective_size):
         settings = replace(settings, scale=fit_factor(origin, settings.scale, video))
     of_video = None if is_image else video
-    backend = Backend(device, precision)
     target = output / f"sample{suffix}"
     with passing_errors(progress) as call, reporting_activity(call, Progress(0, None, 0.0)) as reports:
         with doing("checking the settings"):

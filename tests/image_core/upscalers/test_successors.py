@@ -64,6 +64,17 @@ def test_a_prompt_is_refused_with_the_way_out(models, name):
 
 
 @both
+def test_a_saved_pipeline_gives_the_same_result(bundles, name, tmp_path):
+    images = sample_images(1, 9, 17)
+    pipe = OSEDiffPipeline.from_pretrained(bundles[name].path)
+    with torch.no_grad():
+        next(pipe.unet.parameters()).mul_(1.5)
+    pipe.save_pretrained(tmp_path / "saved")
+    saved = OSEDiffPipeline.from_pretrained(tmp_path / "saved")
+    assert measure_difference(saved(images, strength=0.6).images, pipe(images, strength=0.6).images) <= 1
+
+
+@both
 def test_the_pipeline_gives_the_result_of_the_kernel(bundles, models, name):
     images = sample_images(1, 9, 17)
     pipe = OSEDiffPipeline.from_pretrained(bundles[name].path)
