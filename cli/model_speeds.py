@@ -1,13 +1,39 @@
-"""State the speed of models in one unit, for `models list` and the web UI."""
+"""State the speed of models, for `models list` and the web UI."""
 
 FRAME_S = {
-    "lite-x2-small": 0.029, "lite-x2-fast": 0.029, "lite-x2": 0.044, "lite-x2-faithful": 0.044, "lite": 0.134,
-    "lite-faithful": 0.134, "best": 0.112, "realesr-general": 0.182,
-}  # fmt: skip
-"""Of whole jobs, as in the manual's table of times. A variant has the time of the model whose networks it shares."""
+    "lite-x2-small": {2: 0.029},
+    "lite-x2": {2: 0.044},
+    "lite": {4: 0.134},
+    "best": {2: 0.112, 4: 0.165},
+    "realesr-general": {2: 0.182, 4: 0.231},
+}
+"""By factor, of whole jobs on 320x240 and one core, as in the manual's table of times."""
+
+VARIANTS = {"lite-x2-fast": "lite-x2-small", "lite-x2-faithful": "lite-x2", "lite-faithful": "lite"}
+"""Each has the time of the model whose networks it shares."""
+
+FRAMES_PER_MINUTE = 24 * 60
+
+
+def find_frame_s(name: str, scale: float, speed: float | None = None) -> float | None:
+    """Return the time at the measured factor nearest to a scale. speed: relative to realesr-general."""
+    own = FRAME_S.get(VARIANTS.get(name, name))
+    if not (own or speed):
+        return None
+    times = own or {factor: seconds / (speed or 1) for factor, seconds in FRAME_S["realesr-general"].items()}
+    return times[min(times, key=lambda factor: abs(factor - scale))]
+
+
+def describe_time(name: str, scale: float, speed: float | None = None) -> str:
+    """Return the minutes for one minute of video, or nothing if they are unknown."""
+    frame_s = find_frame_s(name, scale, speed)
+    if frame_s is None:
+        return ""
+    minutes = frame_s * FRAMES_PER_MINUTE / 60
+    return f"{minutes:.1f} min" if minutes < 10 else f"{minutes:.0f} min"
 
 
 def describe_speed(name: str, speed: float | None) -> str:
-    """Return the speed of a job relative to standard. speed: the catalogue's, which is relative to realesr-general."""
-    frame_s = FRAME_S.get(name) or (speed and FRAME_S["realesr-general"] / speed)
-    return f"{FRAME_S['lite-x2'] / frame_s:.2g}" if frame_s else ""
+    """Return the speed of a job relative to standard, at x2 where a model has that factor."""
+    frame_s = find_frame_s(name, 2, speed)
+    return f"{FRAME_S['lite-x2'][2] / frame_s:.2g}" if frame_s else ""

@@ -7,44 +7,40 @@ from pathlib import Path
 import click
 
 from cli.help import command
-from cli.model_speeds import describe_speed
+from cli.model_speeds import describe_time
 from cli.printing import say, write
 
-TIER_ROWS = {
-    "fast": (2, "lite-x2-small", "Long videos: another name for lite-x2-small, not for lite-x2-fast."),
-    "standard": (
-        4,
-        "lite-x2",
-        "The default: lite-x2 up to x3, lite above. On a GPU, sd21 if it is installed.",
-    ),
+CHOICES = {
+    "fast": ({2: "lite-x2-small"}, "Long videos; smoother."),
+    "standard": ({2: "lite-x2", 4: "lite"}, "The default. On a GPU it is sd21, once that is installed."),
+    "best": ({2: "best", 4: "best"}, "The best picture on a CPU, after a download of 10 MB."),
+    "sd21": ({}, "OSEDiff itself, for a GPU, after a download of 2.6 GB."),
 }
-"""The default scale, the model whose speed is shown, and a description."""
+"""The model that runs at each factor, and a description."""
 
 
 @command("list")
 def list_models() -> None:
-    """Show what each model is for, its scale, size, speed and licence: those installed, then those to download."""
+    """Show what each model is for, its scale, size, time and licence: the usual choices first."""
     from image_core.device.installation import is_small, pip_install
     from image_core.models.catalogue import models_folder
     from image_core.models.download import faces
     from image_core.models.published import KNOWN
     from osediff_video.workflow.models.listing import list_models as listed
 
+    write_choices()
     infos = listed()
     for installed, title in ((True, "Installed"), (False, "To download with osediff-video models pull NAME")):
         write(title)
-        if installed:
-            write_tiers()
         for model in (one for one in infos if one.installed == installed):
             if model.name in KNOWN and not installed:  # these come last, in gigabytes
                 continue
             if model.damage:
                 write(f"{model.name}: damaged. {model.damage}")
                 continue
-            relative = describe_speed(model.name, model.speed)
-            speed = f"speed {relative}" if relative else ""
+            time = describe_time(model.name, model.scale, model.speed)
             terms = f"{model.licence}{'; needs torch' if model.unavailable else ''}"
-            write(f"{model.name + ':':19} x{model.scale:<2g} {model.bytes / 1e6:6.1f} MB  {speed:12}  {terms}")
+            write(f"{model.name + ':':19} x{model.scale:<2g} {model.bytes / 1e6:6.1f} MB  {time:>8}  {terms}")
             write(f"    {model.description}")
         if faces.is_installed() == installed:
             terms = f"{faces.CARD['licence']}{'; needs torch' if is_small() else ''}"
@@ -56,20 +52,22 @@ def list_models() -> None:
             terms = f"{model.licence}{'; needs torch' if model.unavailable else ''}"
             write(f"{model.name + ':':19} {KNOWN[model.name].describe_size()}. {terms}")
             write(f"    {model.description}")
-    say("Speed is that of a whole job on a CPU, relative to standard at x2.")
+    say("Times are for one minute of 320x240 video on one CPU core, at the stated factor.")
     say(f"Models are kept in {models_folder()}")
     if is_small():
         say(f"This installation has no torch. To add it, run {pip_install('.')} in a copy of the repository.")
 
 
-def write_tiers() -> None:
-    """Write a row for each of the manual's names, unless a model of the user's has taken it."""
-    from image_core.models.catalogue import resolve_tier
+def write_choices() -> None:
+    """Write a row for each of the README's choices, unless a model of the user's has taken its name."""
+    from image_core.models.catalogue import TIERS, resolve_tier
 
-    for tier, (scale, model, description) in TIER_ROWS.items():
-        if resolve_tier(tier) != tier:
-            write(f"{tier + ':':19} x{scale:<2} {'':9}  speed {describe_speed(model, None)}")
-            write(f"    {description}")
+    write("The usual choices")
+    for name, (models, description) in CHOICES.items():
+        if name not in TIERS or resolve_tier(name) != name:
+            times = ", ".join(f"x{scale} {describe_time(model, scale)}" for scale, model in models.items())
+            write(f"  {name:9} {times:23} {description}")
+    click.echo()
 
 
 @command()

@@ -1,8 +1,9 @@
 """Find the known models: a name or a folder becomes a bundle, a bundle becomes an upscaler."""
 
+import difflib
 import secrets
 import shutil
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from pathlib import Path
 
@@ -38,6 +39,9 @@ TIERS = {"fast": "lite-x2-small", "standard": "auto"}
 """The manual's names for the choices beside best, which is a model of the catalogue."""
 
 BEST = "best"
+
+METHOD_NAMES = {"osediff": "sd21", "stablediffusion": "sd21", "lanczos": "none", "bicubic": "none"}
+"""What people try for a model that is called otherwise. These are only suggested."""
 
 FACES = "faces"
 """What `models pull` calls the models of `--faces`."""
@@ -125,12 +129,25 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
             f"{name}: is not on this machine; osediff-video models pull {name.lower()} downloads it "
             f"({KNOWN[name.lower()].gigabytes[0]:.1f} GB)"
         )
-    names = dict.fromkeys(["auto", *usable_names(), *TIERS, BEST, *KNOWN])
+    nearest = find_nearest(name, [*TIERS, "auto", *AUTOMATIC, *usable_names(), *entries(), *KNOWN])
+    advice = f"did you mean {nearest}? The usual choices are" if nearest else "the usual choices are"
     raise ModelNotFoundError(
-        f"there is no model {name!r} here: expected one of {', '.join(names)}, none, the folder "
-        "of a bundle, or a file of weights (osediff-video models list shows what is here and what osediff-video models "
-        "pull can download)"
+        f"there is no model {name!r}; {advice} fast, standard, best and sd21. osediff-video models list shows the "
+        "others; the folder of a bundle or a file of weights works too"
     )
+
+
+def find_nearest(name: str, names: Iterable[str]) -> str | None:
+    """Return the model that a name is a part of, or that it resembles most."""
+
+    def simplify(text: str) -> str:
+        return "".join(filter(str.isalnum, text.lower()))
+
+    models = {simplify(one): one for one in names} | METHOD_NAMES
+    wanted = simplify(name)
+    containing = [simple for simple in models if len(wanted) > 3 and wanted in simple]
+    found = containing or difflib.get_close_matches(wanted, models, n=1, cutoff=0.7)
+    return models[found[0]] if found else None
 
 
 def as_chain(weights: Bundle, entry: Entry) -> Bundle:

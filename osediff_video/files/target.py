@@ -21,6 +21,7 @@ from osediff_video.files.suffixes import (
     PIPE,
     WRITABLE_IMAGES,
     ending,
+    is_image,
     is_media,
     is_pattern,
     matcher,
@@ -97,6 +98,8 @@ def check_unnamed_frames(sources: Sequence[Path], target: Path) -> None:
     if has_sequence and (target.is_dir() or not is_media(target)):
         return
     expected = f"expected one of {' '.join(CONTAINERS)}"
+    if is_image(target) and all(map(is_image, sources)):
+        raise OutputError(f"{target}: upscale writes videos; for an image, use osediff-video image")
     if target.suffix:
         raise OutputError(f"{target}: cannot write {target.suffix}; {expected}")
     raise OutputError(f"{target}: has no file extension; {expected}{OR_FOLDER}")

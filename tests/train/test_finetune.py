@@ -263,10 +263,22 @@ def test_a_short_run_draws_no_pattern_on_a_sky(tmp_path, steps):
 def test_only_a_consistent_gain_that_matters_has_helped(gains, ssim_gain, outcome):
     start = {"psnr": [30.0] * len(gains), "ssim": [0.8] * len(gains)}
     tuned = {"psnr": [30.0 + gain for gain in gains], "ssim": [0.8 + ssim_gain] * len(gains)}
-    comparison = Comparison("lite", [], {"starting model": start, "fine-tuned": tuned}, [])
+    comparison = Comparison("lite", [], {"bicubic": start, "starting model": start, "fine-tuned": tuned}, [])
     assert comparison.outcome == outcome
     assert outcome in comparison.verdict
     assert comparison.helped is (outcome == "helped")
+
+
+def test_a_gain_that_stays_below_bicubic_has_not_helped():
+    def judge(bicubic_db):
+        rows = {"bicubic": (bicubic_db, 0.5), "starting model": (20.75, 0.3551), "fine-tuned": (22.12, 0.3554)}
+        scores = {
+            name: {"psnr": [db] * 3, "ssim": [0.8] * 3, "lpips": [lpips] * 3} for name, (db, lpips) in rows.items()
+        }
+        return Comparison("lite", [], scores, [])
+
+    assert not judge(22.31).helped and "below bicubic" in judge(22.31).verdict
+    assert judge(22).helped and "LPIPS" not in judge(22).verdict
 
 
 def test_sd21_is_fine_tuned_from_its_bundle_at_the_scale_of_the_pairs(tmp_path, tiny_bundle, steps):

@@ -82,8 +82,8 @@ def test_own_folders_are_served_only_on_loopback_and_if_none_is_named(tmp_path, 
 def test_the_speeds_are_those_of_the_manual():
     rows = dict(re.findall(r"^\| ([\w-]+, x\d) \| (\d+\.\d+) \|", MANUAL.read_text(encoding="utf-8"), re.M))
     names = {"fast, x2": "lite-x2-small", "standard, x2": "lite-x2", "standard, x4": "lite", "best, x2": "best"}
-    names["realesr-general, x2"] = "realesr-general"
-    assert {row: FRAME_S[name] for row, name in names.items()} == {row: float(rows[row]) for row in names}
+    names |= {"best, x4": "best", "realesr-general, x2": "realesr-general", "realesr-general, x4": "realesr-general"}
+    assert {row: FRAME_S[name][int(row[-1])] for row, name in names.items()} == {row: float(rows[row]) for row in rows}
 
 
 @pytest.mark.integration

@@ -32,6 +32,7 @@ MOST_OUTPUT_PX = 768
 LEAST_CLIP_FRAMES = 6
 MOST_CLIP_FRAMES = 12
 LEAST_LPIPS_PX = 32
+LPIPS_TOLERANCE = 0.005
 
 BICUBIC, START, TUNED, TRUTH = "bicubic", "starting model", "fine-tuned", "ground truth"
 LABEL_PX = 24
@@ -40,6 +41,7 @@ LEAST_PANEL_PX = 256
 HEADLINES = {
     "helped": "Fine-tuning helped: the model beats {}",
     "no clear difference": "Fine-tuning did not help: there is no clear difference from {}",
+    "below bicubic": "Fine-tuning did not help enough: the model beats {}, but scores below bicubic",
     "worse": "Fine-tuning did not help: the model is worse than {}",
 }
 
@@ -67,8 +69,12 @@ class Comparison:
 
     @property
     def outcome(self) -> Outcome:
-        """Return "helped" or "worse" for a change that is consistent and large enough, else "no clear difference"."""
-        return judge_gains(self.gains_db, self.measure_change("ssim"))
+        """Return "helped" or "worse" for a change that is consistent and large enough, else "no clear difference".
+
+        A model that has gained but stays below bicubic is "below bicubic".
+        """
+        outcome = judge_gains(self.gains_db, self.measure_change("ssim"))
+        return "below bicubic" if outcome == "helped" and self.measure_change("psnr", BICUBIC) < 0 else outcome
 
     @property
     def helped(self) -> bool:
@@ -83,12 +89,13 @@ class Comparison:
             figures.append(f"it takes {LEAST_SAMPLES} held-out samples to tell")
         if self.measure_change("ssim") < 0 < np.mean(gains):
             figures.append("SSIM is worse")
-        if "lpips" in self.scores[TUNED] and (self.measure_change("lpips") < 0) != self.helped:
+        lpips = self.measure_change("lpips") if "lpips" in self.scores[TUNED] else 0
+        if abs(lpips) > LPIPS_TOLERANCE and (lpips < 0) != self.helped:
             figures.append(f"LPIPS is {'worse' if self.helped else 'better'}, so look at the pictures")
         return f"{HEADLINES[self.outcome].format(self.start)} on held-out material ({'; '.join(figures)})."
 
-    def measure_change(self, metric: str) -> float:
-        return float(np.mean(self.scores[TUNED][metric]) - np.mean(self.scores[START][metric]))
+    def measure_change(self, metric: str, baseline: str = START) -> float:
+        return float(np.mean(self.scores[TUNED][metric]) - np.mean(self.scores[baseline][metric]))
 
     def format_table(self) -> list[str]:
         lines = [f"{'held out, mean (median)':<24}" + "".join(f"{name.upper():>18}" for name in self.scores[TUNED])]

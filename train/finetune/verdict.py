@@ -5,7 +5,7 @@ from typing import Literal
 
 import numpy as np
 
-Outcome = Literal["helped", "no clear difference", "worse"]
+Outcome = Literal["helped", "below bicubic", "no clear difference", "worse"]
 
 LEAST_SAMPLES = 3
 LEAST_GAIN_DB = 0.2
