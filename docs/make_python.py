@@ -1,4 +1,4 @@
-"""Write the reference in docs/python.md from signatures and docstrings: `python docs/make_python.py`."""
+"""Write the references of the Python API from signatures and docstrings: `python docs/make_python.py`."""
 
 import ast
 import inspect
@@ -9,24 +9,19 @@ from pathlib import Path
 
 import osediff_video
 
-PAGE = Path(__file__).with_name("python.md")
 MARK = "<!-- From here on this page is made by `python docs/make_python.py`. -->\n"
-GROUPS = {
+FOR_PROGRAMS = {
     "Functions": (
-        "upscale", "upscale_image", "upscale_frames", "load_upscaler", "probe", "preview", "still", "read_frame",
-        "read_preset", "preset_names", "model_names", "unfinished_frames", "discard_unfinished", "summarize",
-        "output_name", "browser_clip", "list_models", "pull_model", "estimate_damage", "option_specs", "chosen_model",
-        "preview_frame", "list_videos", "restore", "find_sources", "is_album", "verify_model",
+        "upscale", "upscale_image", "upscale_frames", "load_upscaler", "restore", "probe", "preview", "still",
+        "read_frame", "estimate_damage", "list_videos", "read_preset", "list_models", "pull_model", "verify_model",
     ),
     "Models and settings": (
-        "Upscaler", "UpscaleOptions", "AsPublished", "VideoOptions", "Encoding", "Preset", "OptionSpec", "ChosenModel",
-        "Restorer",
+        "Upscaler", "OSEDiffPipeline", "UpscaleOptions", "AsPublished", "VideoOptions", "Encoding", "Preset",
     ),
-    "Batches": ("Runner", "Task", "Outcome", "Listener", "ModelCache", "MADE_NOW", "MADE_EARLIER"),
     "Stages": ("Stage", "Format", "Frame"),
     "Results": (
-        "Result", "Progress", "VideoPlan", "ImagePlan", "Preview", "Still", "Summary", "Damage", "ModelInfo",
-        "Requirement", "ModelVerdict", "RestoreItem", "RestoreResult",
+        "Result", "Progress", "VideoPlan", "ImagePlan", "Preview", "Still", "Damage", "ModelInfo", "ModelVerdict",
+        "RestoreItem", "RestoreResult",
     ),
     "Errors": (
         "OseDiffError", "CheckpointError", "DownloadError", "ImageError", "MediaError", "ModelNotFoundError",
@@ -34,6 +29,15 @@ GROUPS = {
     ),
     "Version": ("__version__",),
 }  # fmt: skip
+FOR_FRONT_ENDS = {
+    "Choices": (
+        "option_specs", "OptionSpec", "preset_names", "model_names", "chosen_model", "ChosenModel", "Requirement",
+    ),
+    "Files": ("find_sources", "is_album", "output_name", "unfinished_frames", "discard_unfinished"),
+    "Views": ("summarize", "Summary", "preview_frame", "browser_clip"),
+    "Batches": ("Restorer", "Runner", "Task", "Outcome", "Listener", "ModelCache", "MADE_NOW", "MADE_EARLIER"),
+}  # fmt: skip
+PAGES = {"python.md": FOR_PROGRAMS, "front-ends.md": FOR_FRONT_ENDS}
 MEMBERS = {
     "Upscaler": ("__call__",), "OptionSpec": ("parse", "words"), "Result": ("complete",), "Progress": ("fps", "eta_s"),
     "Stage": ("run", "output", "running", "options", "name"), "Format": ("size",),
@@ -49,10 +53,10 @@ NAMES = r"\w+(?:, \w+)*"
 """What a line of a docstring explains."""
 
 
-def reference() -> str:
-    """Return the generated half of the page: every public name, by group."""
+def reference(page: str) -> str:
+    """Return the generated half of a page: its public names, by group."""
     lines = []
-    for title, names in GROUPS.items():
+    for title, names in PAGES[page].items():
         lines += [f"## {title}", ""]
         for name in names:
             lines += [f"### `{name}`", "", *described(name)]
@@ -63,6 +67,8 @@ def described(name: str) -> list[str]:
     """Return the lines below the heading of one public name."""
     if name == "__version__":
         return ["Version of the installed package, a string.", ""]
+    if name == "OSEDiffPipeline":
+        return ["A one-step model with the habits of diffusers; see [the method](method.md#the-pipeline).", ""]
     thing = getattr(osediff_video, name)
     if isinstance(thing, str):
         run = "this" if name == "MADE_NOW" else "an earlier"
@@ -160,5 +166,7 @@ def first_sentence(thing: object) -> list[str]:
 
 
 if __name__ == "__main__":
-    written = PAGE.read_text(encoding="utf-8").split(MARK)[0]
-    PAGE.write_text(written + MARK + "\n" + reference(), encoding="utf-8")
+    for page in PAGES:
+        path = Path(__file__).with_name(page)
+        written = path.read_text(encoding="utf-8").split(MARK)[0]
+        path.write_text(written + MARK + "\n" + reference(page), encoding="utf-8")

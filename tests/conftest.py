@@ -30,6 +30,15 @@ def pytest_collection_finish():
     gc.freeze()  # else every full collection walks through the libraries and all tests, for a second
 
 
+def pytest_terminal_summary(terminalreporter):
+    if not SHARED.is_dir():
+        skipped = sum("../shared" in str(report.longrepr) for report in terminalreporter.stats.get("skipped", ()))
+        terminalreporter.write_line(
+            f"No ../shared: {skipped} tests on real files were skipped, and tests/oracle (parity with the authors' "
+            "code) was not collected. See CONTRIBUTING.md."
+        )
+
+
 @pytest.fixture(autouse=True, scope="session")
 def _one_thread():
     # tiny models: a second thread costs more than it brings, and results do not depend on the machine

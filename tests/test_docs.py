@@ -129,9 +129,12 @@ def test_the_reference_of_commands_is_fresh():
 
 def test_the_reference_of_python_is_fresh_and_complete():
     result = generator("make_python")
-    _, mark, written = read(DOCS / "python.md").partition(result.MARK)
-    assert mark and written.strip() == result.reference().strip(), "run: python docs/make_python.py"
-    assert sorted(re.findall(r"^### `(\w+)`$", written, re.MULTILINE)) == osediff_video.__all__
+    names = []
+    for page in result.PAGES:
+        _, mark, written = read(DOCS / page).partition(result.MARK)
+        assert mark and written.strip() == result.reference(page).strip(), "run: python docs/make_python.py"
+        names += re.findall(r"^### `(\w+)`$", written, re.MULTILINE)
+    assert sorted(names) == osediff_video.__all__
 
 
 def test_the_tables_of_measured_numbers_are_fresh():
@@ -293,8 +296,8 @@ def test_every_page_is_in_the_index():
 
 
 def test_every_page_of_the_manual_is_within_its_word_limit():
-    """Words are counted as by `wc -w`, without the two generated references."""
-    pages = [path for path in DOCS.glob("*.md") if path.name not in ("cli.md", "python.md")]
+    """Words are counted as by `wc -w`, without the generated references."""
+    pages = [path for path in DOCS.glob("*.md") if path.name not in ("cli.md", "python.md", "front-ends.md")]
     for path in pages:
         assert len(read(path).split()) <= LONGER_PAGES.get(path.name, MAX_PAGE_WORDS), path.name
 

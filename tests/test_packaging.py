@@ -2,10 +2,14 @@
 
 import importlib.util
 import os
+import shlex
 import shutil
 import subprocess
 import sys
+import sysconfig
+import venv
 import zipfile
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -51,3 +55,28 @@ def test_the_wheel_runs_where_the_sources_are_not(wheel, tmp_path):
     environment = os.environ | {"PYTHONPATH": str(tmp_path / "site")}
     done = subprocess.run(words, cwd=tmp_path, env=environment, capture_output=True, text=True)
     assert done.returncode == 0 and target.stat().st_size > 1000, done.stdout + done.stderr
+
+
+@pytest.mark.slow
+def test_after_the_installation_of_the_methods_page_an_edited_loss_changes_the_demo(tmp_path):
+    page = (ROOT / "docs" / "method.md").read_text(encoding="utf-8")
+    install, demo = (shlex.split(line, comments=True) for line in page.split("```")[1].splitlines()[1:])
+    source = tmp_path / "source"
+    shutil.copytree(ROOT, source, ignore=shutil.ignore_patterns(*OUTSIDE))
+    venv.create(tmp_path / "venv", symlinks=True)
+    [site] = tmp_path.glob("venv/lib/*/site-packages")
+    (site / "libraries.pth").write_text(sysconfig.get_path("purelib"))  # torch and pip are not installed again
+    programs = tmp_path / "venv" / "bin"
+    environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
+    run = partial(subprocess.run, cwd=source, env=environment, check=True)
+    run([programs / "python", "-m", *install, "-q", "--no-deps", "--no-index", "--no-build-isolation"])
+
+    def train():
+        run([programs / demo[0], *demo[1:], "--set=loop.steps=2", "--set=loop.warmup_steps=0", "--set=data.holdout=1"])
+        return (source / "runs" / "demo" / "model" / "lora.unet.safetensors").read_bytes()
+
+    before = train()
+    with (source / "train" / "losses" / "vsd.py").open("a") as file:
+        file.write("\nusual = distillation_gradient\ndistillation_gradient = lambda *a, **k: -usual(*a, **k)\n")
+    shutil.rmtree(source / "runs" / "demo" / "with-vsd")
+    assert train() != before

@@ -114,7 +114,7 @@ def list_shown_names():
     pages = [path.read_text(encoding="utf-8") for path in (Path("README.md"), *Path("docs").glob("*.md"))]
     code = " ".join(map(extract_code, pages))
     shown = select_shown({*list_commands(), *list_recipe_keys(), *list_json_keys(), *list_models()}, code)
-    reference = Path("docs/python.md").read_text(encoding="utf-8")
+    reference = "\n".join(page for page in pages if "docs/make_python.py`. -->" in page)
     for name in osediff_video.__all__:
         section = reference.partition(f"### `{name}`")[2].partition("\n##")[0]
         shown |= select_shown({*list_python_names("osediff_video", name)}, f"{name} {extract_code(section)}")
