@@ -75,7 +75,7 @@ class UpscaleOptions:
         needs=(needs.LATENT, needs.GUIDANCE),
     )
     strength: float = option(
-        1.0, help="Amount of restoration, from a plain resize at 0 to the whole result at 1. With best, sd21 and "
+        1.0, help="Amount of restoration; 0 is a plain resize. With best, sd21 and "
         "pisa-sr, the amount of added detail. Only pisa-sr takes more than 1.", range=(0, MAX_STRENGTH),
         group=RESTORATION, short_help=True, per_scene=True, needs=(needs.STRENGTH, needs.NETWORK),
     )

@@ -14,7 +14,7 @@ def here(tmp_path, monkeypatch):
     """A folder with a video and the files that options name, as the working folder."""
     monkeypatch.chdir(tmp_path)
     write_video(tmp_path / "in.mkv", [0, 40], time_base=Fraction(1, 1000), last_duration=40)
-    (tmp_path / "RAFT").write_bytes(b"weights")
+    (tmp_path / "weights.pth").write_bytes(b"weights")
     (tmp_path / "SHOTS").write_text('[[shot]]\nstart = 0\nprompt = "a"\n')
     Image.fromarray(np.zeros((16, 24, 3), np.uint8)).save(tmp_path / "in.png")
     Image.fromarray(np.zeros((16, 24, 3), np.uint8)).save(tmp_path / "two.png")

@@ -29,7 +29,7 @@ pytestmark = pytest.mark.usefixtures("here")
         ("upscale in.mkv --size 2x", 2, "--scale 2"),
         ("upscale in.mkv --resolution=1080p", 2, "--size"),
         ("upscale in.mkv --framerate 60", 2, "--interpolate"),
-        ("upscale in.mkv --model bets", 1, "fast, standard, best, sd21"),
+        ("upscale in.mkv --model bets", 1, "did you mean best?"),
         ("models pull fast", 1, "--model fast"),
         ("probe in.mkv --fps 60 --model none", 0, "--interpolate 60"),
     ],

@@ -72,7 +72,7 @@ SHARED = {
     "--start": Row(["--start", "1:02.5"], video("start_s", Fraction(125, 2))),
     "--end": Row(["--end", "2:00"], video("end_s", Fraction(120))),
     "--fps": Row(["--fps", "30000/1001"], video("fps", Fraction(30000, 1001))),
-    "--flow": Row(["--flow", "RAFT"], video("flow", "RAFT")),
+    "--flow": Row(["--flow", "weights.pth"], video("flow", "weights.pth")),
     "--shots": Row(["--shots", "SHOTS"], video("shots", "SHOTS")),
     "--latency": Row(["--realtime", "--latency", "2"], video("latency_s", 2.0) | video("realtime", True)),
     "--uncertainty": Row(["--uncertainty", "MAPS"], video("uncertainty", "MAPS")),

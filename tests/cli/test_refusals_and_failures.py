@@ -208,6 +208,7 @@ def test_train_hands_on_what_was_asked(tmp_path, monkeypatch):
 
 
 def test_eval_takes_the_motion_asked_for(monkeypatch):
+    monkeypatch.setattr("image_core.models.download.raft.find_raft", str)
     monkeypatch.setattr("osediff_video.flow.raft.load_raft", lambda path: f"raft of {path}")
     assert find_estimator("dis") is dense_flow and find_estimator("x.pth") == "raft of x.pth"
 

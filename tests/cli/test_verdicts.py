@@ -237,7 +237,7 @@ def test_all_front_ends_agree(models, kind, settings):  # noqa: F811
         ("lite", {"keep_grid": True}, None, "--keep-grid: without effect"),
         ("lite", {"prefilter": "lite-x2"}, None, "lite includes the restoration"),
         ("lite-x2", {"strength": 0, "denoise": 0.3}, None, "--denoise: without effect, --strength is 0"),
-        ("lite", {"strength": 0, "denoise": 0.3}, None, None),
+        ("lite", {"strength": 0, "denoise": 0.3}, None, "--denoise: without effect, --strength is 0"),
         ("lite", {"temporal": "off", "cuts": "off"}, None, "--cuts: without effect, --temporal is off"),
         ("lite", {"temporal": "off", "cuts": "off", "dedot": True}, None, None),
         ("lite", {"temporal": "off", "cuts": "off", "color_fix": "adain"}, None, None),

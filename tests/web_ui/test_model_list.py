@@ -160,9 +160,8 @@ def test_the_face_models_are_pulled_and_checked_like_the_others(hub, monkeypatch
     assert find_row("faces")["verdict"]["passed"] and not find_row("faces")["is_upscaler"]
 
 
-def test_the_command_lists_the_manuals_names_with_the_same_speeds():
-    speeds = dict(re.findall(r"^([\w-]+): .* speed (\S+)", invoke("models", "list", code=0), re.M))
-    shown = {row["name"]: row["job_speed"] for row in list_rows(list_models())}
-    assert speeds.pop("fast") == shown["lite-x2-small"]
-    assert speeds.pop("standard") == shown["auto"]
-    assert speeds.items() <= shown.items()
+def test_the_command_and_the_web_ui_agree_on_speeds_at_x2():
+    minutes = dict(re.findall(r"^([\w-]+): +x2 .* ([\d.]+) min", invoke("models", "list", code=0), re.M))
+    shown = {row["name"]: float(row["job_speed"]) for row in list_rows(list_models()) if row["name"] in minutes}
+    assert len(shown) > 4
+    assert shown == pytest.approx({name: float(minutes["lite-x2"]) / float(minutes[name]) for name in shown}, rel=0.1)

@@ -121,7 +121,7 @@ def test_the_embedded_model_reads_no_prompts():
 def test_models_are_found_by_name_folder_and_auto(tiny_bundle, tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_DATA_HOME", str(tmp_path))
     assert find_model("auto").config.name == "lite" and find_model(str(tiny_bundle.path)).config.name == "tiny"
-    with pytest.raises(ModelNotFoundError, match=r"'no-such'.*lite"):
+    with pytest.raises(ModelNotFoundError, match=r"'no-such'.*models list"):
         find_model("no-such")
     monkeypatch.setattr("image_core.models.catalogue.choose_device_name", lambda _: "cuda:0")
     if models_folder().is_relative_to(tmp_path):  # where the platform's convention follows XDG

@@ -174,7 +174,7 @@ def test_a_shot_file_sets_controls_for_its_scene(model, clip, tmp_path):
 
 def test_a_preset_sets_controls(tmp_path):
     (file := tmp_path / "own.toml").write_text('[image]\ndenoise = 0\ndeblur = "auto"\ndehalo = 0.5\n')
-    assert chosen_controls(read_preset(file).image, Controls(1, 1, 1, 1))[:3] == (0, 1, 0.5)
+    assert chosen_controls(read_preset(file).image, Controls(1, 1, 1, 1))[:3] == (0, 0.35, 0.5)
     file.write_text('[image]\ndenoise = "strong"\n')
     with pytest.raises(PresetError, match="denoise"):
         read_preset(file)
@@ -269,6 +269,8 @@ def test_a_control_rises_with_its_damage_without_a_jump(row, name):
     assert steps.min() >= 0 and steps.max() < 0.101
     if (row, name) == ("x1", "dehalo"):  # without upscaling, auto leaves a camera's halos
         assert not any(controls.dehalo for controls in chosen)
+    elif name == "deblur":
+        assert chosen[-1].deblur == CALIBRATIONS[row].most_deblur
     else:
         assert getattr(chosen[-1], name) > 0.5
 
