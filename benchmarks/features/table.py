@@ -80,6 +80,9 @@ FEATURES = {
     },
     "still x2": Feature("command", "still clip.mp4 --at 1 --scale 2 -o out/a.png", DOUBLE_FRAME),
     "preview x2": Feature("command", "preview clip.mp4 --seconds 1 --scale 2 -o out/a.mp4", DOUBLE_SECOND),
+    "preview x2, --model none": Feature(
+        "command", "preview clip.mp4 --seconds 1 --scale 2 --model none -o out/a.mp4", DOUBLE_SECOND
+    ),
     "compare": Feature(
         "command", f"compare noisy.mp4 clip.mp4 {OUTPUT}", f"-i noisy.mp4 -i clip.mp4 -lavfi hstack {ENCODE}"
     ),

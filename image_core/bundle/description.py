@@ -82,7 +82,7 @@ OPTIONAL = (
 
 @dataclass(frozen=True)
 class BundleConfig:
-    """Hold the description of a model; docs/adding.md explains each key.
+    """Hold the description of a model; docs/adding.md explains the main keys.
 
     kind: a key of `KINDS`; left empty, it follows from `autoencoder`. precision: "half" allows 16 bits by default; left
         empty, it is the kind's. files (relative path -> sha256) and networks: filled in by `write_config`.

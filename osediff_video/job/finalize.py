@@ -42,6 +42,7 @@ from osediff_video.media.writing.reencode import PassProgress
 from osediff_video.media.writing.segment import Segment
 from osediff_video.media.writing.side_files import SideFile, extract_captions, extract_streams, place_side_files
 from osediff_video.planning.plan import VideoPlan
+from osediff_video.sources.comparison import Comparison
 from osediff_video.sources.identity import files_of
 from osediff_video.sources.sampling import find_sampling
 from osediff_video.types import Faults, Jump, number_of
@@ -237,7 +238,8 @@ def verify_result(
     if plan.path != PIPE and isinstance(source, VideoSource) and not faults.moved:
         is_whole = not faults.is_partial and cut.end_s is None
         differences += time_differences(source, stored, coarse, is_whole, plan.is_retimed)
-    if plan.path != PIPE and check.ok and not faults:  # a damaged source need not decode the same way twice
+    # a damaged source need not decode the same way twice, and a comparison has no levels of its own to keep
+    if plan.path != PIPE and check.ok and not faults and not isinstance(source, Comparison):
         moved_s = check.shift_s - shift * track.time_base - track.earlier_s
         differences += level_differences(
             source, result, segments, plan.encoder, moved_s, plan.segment_frames, cut.slowdown

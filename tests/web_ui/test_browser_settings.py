@@ -118,14 +118,15 @@ def read_picture(path):
     return np.asarray(Image.open(path)).tobytes() if path.suffix == ".png" else packets(path, "video")
 
 
-def test_thirty_drawn_combinations_give_one_result_also_after_saving_and_a_restart(chromium, sources, tmp_path):
+@pytest.mark.parametrize("count", [6, pytest.param(30, marks=pytest.mark.slow)])
+def test_drawn_combinations_give_one_result_also_after_saving_and_a_restart(chromium, sources, tmp_path, count):
     draw = random.Random(5)
     cases = []
     with serving(sources, tmp_path) as (address, _), looking(chromium, address) as page:
         show_file(page, SOURCES[0])
         for group in ("restoration", "output"):
             unfold(page, group)
-        for number in range(30):
+        for number in range(count):
             source = draw.choice(SOURCES)
             is_video = source != "photo.png"
             button(page, "Reset").click()
@@ -157,7 +158,7 @@ def test_thirty_drawn_combinations_give_one_result_also_after_saving_and_a_resta
             cases.append((source, plan))
 
     with serving(sources, tmp_path) as (address, _), looking(chromium, address) as page:
-        assert control(page, "Preset").input_value() == "saved:case 29"
+        assert control(page, "Preset").input_value() == f"saved:case {count - 1}"
         for number, (source, (text, output_format, form)) in enumerate(cases):
             show_file(page, source)
             button(page, "Reset").click()
