@@ -11,10 +11,10 @@ from cli.model_speeds import describe_time
 from cli.printing import say, write
 
 CHOICES = {
-    "fast": ({2: "lite-x2-small"}, "Long videos; smoother."),
-    "standard": ({2: "lite-x2", 4: "lite"}, "The default. On a GPU it is sd21, once that is installed."),
+    "fast": ({2: "lite-x2-small"}, "Long videos; smoother. It runs lite-x2-small."),
+    "standard": ({2: "lite-x2", 4: "lite"}, "The default: lite-x2 or lite; on a GPU, sd21 once installed."),
     "best": ({2: "best", 4: "best"}, "The best picture on a CPU, after a download of 10 MB."),
-    "sd21": ({}, "OSEDiff itself, for a GPU, after a download of 2.6 GB."),
+    "sd21": ({}, "OSEDiff itself; for a GPU, 2.6 GB. Untested with its real weights."),
 }
 """The model that runs at each factor, and a description."""
 
@@ -52,7 +52,6 @@ def list_models() -> None:
             terms = f"{model.licence}{'; needs torch' if model.unavailable else ''}"
             write(f"{model.name + ':':19} {KNOWN[model.name].describe_size()}. {terms}")
             write(f"    {model.description}")
-    say("Times are for one minute of 320x240 video on one CPU core, at the stated factor.")
     say(f"Models are kept in {models_folder()}")
     if is_small():
         say(f"This installation has no torch. To add it, run {pip_install('.')} in a copy of the repository.")
@@ -62,7 +61,7 @@ def write_choices() -> None:
     """Write a row for each of the README's choices, unless a model of the user's has taken its name."""
     from image_core.models.catalogue import TIERS, resolve_tier
 
-    write("The usual choices")
+    write("The usual choices, with the time for one minute of 320x240 video on one CPU core")
     for name, (models, description) in CHOICES.items():
         if name not in TIERS or resolve_tier(name) != name:
             times = ", ".join(f"x{scale} {describe_time(model, scale)}" for scale, model in models.items())

@@ -92,7 +92,7 @@ CALIBRATIONS = {
         most_deblur=0.6,
     ),
     "x2": Calibration(
-        limits=Controls(0.15, 0.22, 0.3, 0.57),
+        limits=Controls(0.15, 0.22, 0.125, 0.57),
         gains=Controls(0.9, 1.25, 0.8, 1),
         offsets=Controls(0, -0.05, 0.01, -0.1),
         most_deblur=0.6,
@@ -128,7 +128,8 @@ CALIBRATIONS = {
 
 The rows x2 and x4 were then adjusted with `benchmarks.harm --tuning` and `benchmarks.blind_sheets`: real footage
 needs its slight blur removed, above all at x4. At x2, a gain replaces a fitted offset that left slight noise, and the
-limits lie above what `benchmarks.clean_video` finds in clean HD footage, whose fine detail passes for slight halos.
+limit of compression lies above what `benchmarks.clean_video` finds. That of halos cannot: sharpened grass is estimated
+no higher than some clean footage, and loses 2 dB without restoration.
 x1 is set by hand: without upscaling only clear damage is worth a change, and a camera's halos do not grow.
 The rows for images are set by hand too: strong grain has to go completely, but skin soon turns waxy, and sharpening
 alone is the photographer's choice. At x4 an image gets less of it, since the generator sharpens too.

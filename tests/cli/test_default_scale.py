@@ -60,7 +60,7 @@ def test_each_video_of_a_folder_gets_its_own_factor_and_earlier_results_count(tm
         assert sorted(map(read_width, out.glob("*.mkv"))) == [2560, 3840, 7680]
 
 
-@pytest.mark.parametrize("name", [None, "named.mkv"])
+@pytest.mark.parametrize("name", [None, pytest.param("named.mkv", marks=pytest.mark.slow)])
 def test_a_job_at_x4_resumes(tmp_path, name):
     source = write_strip(tmp_path / "a.mkv", 1280, 130)
     arguments = {"target": name and tmp_path / name, "encoding": Encoding(preset="ultrafast")}

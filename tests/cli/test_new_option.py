@@ -89,7 +89,7 @@ from cli.web_ui.form import form
 found["web"] = [[one.kind, one.label, one.group] for one in (form()["options.made_up"], form()["options.mood"])]
 
 import make_cli, make_python
-found["docs"] = [make_cli.reference(), make_python.reference()]
+found["docs"] = [make_cli.reference(), make_python.reference("python.md")]
 print(json.dumps(found))
 """
 

@@ -41,7 +41,7 @@ def test_words_and_numbers_agree(given, is_image, row):
 
 
 @pytest.mark.parametrize(
-    "found", [Controls(deblock=0.55), Controls(dehalo=0.2, deblock=0.4), Controls(0, 0.05, 0.1, 0.5)]
+    "found", [Controls(deblock=0.55), Controls(dehalo=0.05, deblock=0.5), Controls(deblur=0.05, deblock=0.5)]
 )
 def test_what_clean_hd_footage_shows_takes_the_network_for_clean_sources(found):
     assert chosen_controls(UpscaleOptions(2), found) == Controls()

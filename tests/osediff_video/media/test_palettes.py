@@ -24,6 +24,12 @@ def test_every_grey_stays(tmp_path):
     assert np.array_equal(convert(grey, tmp_path), grey)
 
 
-def test_many_colours_are_right_on_average(tmp_path):
-    for made, source in zip(convert(COLORFUL, tmp_path), COLORFUL, strict=True):
-        assert np.abs(cv2.blur(made - source, (5, 5))).mean() < 2
+def test_many_colours_are_as_right_on_average_as_with_exact_matching(tmp_path, monkeypatch):
+    def measure_error(folder):
+        folder.mkdir()
+        return np.mean([np.abs(cv2.blur(error, (5, 5))) for error in convert(COLORFUL, folder) - COLORFUL])
+
+    quick = measure_error(tmp_path / "quick")
+    monkeypatch.setattr("osediff_video.media.writing.palettes.MANY_COLORS", 1 << 20)
+    exact = measure_error(tmp_path / "exact")
+    assert quick != exact and quick < 1.05 * exact

@@ -248,7 +248,7 @@ def test_probe_presets_and_previews_know_the_new_rate(tmp_path, monkeypatch):
     made = preview(source, tmp_path, model="none", at_s=Fraction(0), seconds=0.2, video=VideoOptions(interpolate="2x"))
     assert (len(read(made.before)), len(read(made.after))) == (5, 10)
     assert made.whole_s == pytest.approx(2 * made.elapsed_s)
-    left = [frame.image[:, :128].tobytes() for frame in open_comparison(made.before, made.after, "side").frames()]
+    left = [frame.planes.y[:, :128].tobytes() for frame in open_comparison(made.before, made.after, "side").frames()]
     assert left[::2] == left[1::2] and len(set(left)) == 5
 
 
