@@ -15,7 +15,7 @@ from osediff_video.types import ImageArray
 VIDEO_DEFINITIONS = {
     "vmaf": "0 to 100, Netflix's VMAF (model v0.6.1) of the luma, mean over frames; rewards sharpening",
     "e_warp": "x 1e-4, Lai et al. 2018: squared error after warping by the reference's flow, outside occlusions",
-    "e_star_warp": "x 1e-3, EvalCrafter: squared error after warping by the result's own flow, at half size; rewards blur",
+    "e_star_warp": "x 1e-3, EvalCrafter: squared error along the result's own flow, at half size; rewards blur",
     "mawe": "StreamingT2V: e_star_warp on 0..255, divided by the mean flow x 9.5, per pair; rewards blur",
     "tof": "px, TecoGAN: mean distance between Farneback flows of result and reference",
     "tlp": "TecoGAN: 100 x |LPIPS from frame to frame - the reference's|",
