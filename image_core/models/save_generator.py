@@ -1,6 +1,7 @@
 """Write a loaded generator as a new bundle, beside the other files of the one that it came from."""
 
 import shutil
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -22,7 +23,7 @@ DETAIL_ADAPTERS = "lora.detail.safetensors"
 def save_generator(generator: nn.Module, source: Bundle, folder: Path) -> Bundle:
     """Write a folder that is new or empty. Raises OutputError."""
     networks = {f"{name}.safetensors": module for name, module in list_networks(generator, source).items()}
-    if folder.is_dir() and not any(folder.iterdir()):
+    with suppress(OSError):  # what is still there then is refused
         folder.rmdir()
     with new_bundle(folder) as part:
         for name in source.config.files.keys() - MERGED_ADAPTERS:

@@ -21,5 +21,6 @@ def test_planes_of_another_size_matrix_and_depth(layout):
     second = draw_ramp(90, 120, TAGGED, 10)
     made = compose_planes(first, second, layout, 1.0, 8)
     expected = compose(first.rgb, second.rgb, layout, 1.0)
-    assert np.abs(np.float32(made.rgb) - expected).mean() < 1.5
+    errors = np.abs(np.float32(made.rgb) - expected)
+    assert np.delete(errors, np.s_[56:64], 1).mean() < 1  # the line is wider in chroma
     assert (made.rgb[:, 59:61].min() > 250) == (layout != "side")
