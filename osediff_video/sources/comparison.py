@@ -48,7 +48,7 @@ def compose(first: ImageArray, second: ImageArray, layout: Layout, time_s: float
 
 
 def compose_planes(first: Planes, second: Planes, layout: Layout, time_s: float, bit_depth: int) -> Planes:
-    """Do as `compose` without the detour through RGB, in the colours of the second. Both must be 4:2:0."""
+    """Do as `compose` without the detour through RGB, in the colours of the second. See `has_half_chroma`."""
     height, width = common_size(first.y.shape, second.y.shape, layout)
     left, right = (planes.converted(bit_depth, second.color, second.subsampling, CENTER) for planes in (first, second))
     edge = find_edge(layout, time_s, width // 2)
@@ -58,6 +58,11 @@ def compose_planes(first: Planes, second: Planes, layout: Layout, time_s: float,
     u = join(fitted(left.u, *half), fitted(right.u, *half), edge, grey)
     v = join(fitted(left.v, *half), fitted(right.v, *half), edge, grey)
     return replace(right, y=y, u=u, v=v)
+
+
+def has_half_chroma(planes: Planes) -> bool:
+    """Return whether a picture is 4:2:0 with even sides, so that its planes cover the same area."""
+    return planes.y.shape == (2 * len(planes.u), 2 * planes.u.shape[1])
 
 
 def find_edge(layout: Layout, time_s: float, width: int) -> int | None:
@@ -137,7 +142,13 @@ class Comparison:
 
     def combine(self, a: Frame, b: Frame) -> ImageArray | Planes:
         time_s = float(b.pts * self.info.time_base)
-        if a.planes and b.planes and a.planes.subsampling == b.planes.subsampling == (2, 2) and self.background is None:
+        if (
+            a.planes
+            and b.planes
+            and has_half_chroma(a.planes)
+            and has_half_chroma(b.planes)
+            and self.background is None
+        ):
             return compose_planes(a.planes, b.planes, self.layout, time_s, self.info.bit_depth)
         return compose(self.flatten(a), self.flatten(b), self.layout, time_s)
 

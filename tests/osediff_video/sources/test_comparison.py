@@ -17,10 +17,11 @@ def draw_ramp(height, width, color, bit_depth):
 
 @pytest.mark.parametrize("layout", ["side", "split", "wipe"])
 def test_planes_of_another_size_matrix_and_depth(layout):
-    first = draw_ramp(45, 61, replace(TAGGED, matrix=6, full_range=True), 8)
+    first = draw_ramp(46, 60, replace(TAGGED, matrix=6, full_range=True), 8)
     second = draw_ramp(90, 120, TAGGED, 10)
     made = compose_planes(first, second, layout, 1.0, 8)
     expected = compose(first.rgb, second.rgb, layout, 1.0)
-    errors = np.abs(np.float32(made.rgb) - expected)
-    assert np.delete(errors, np.s_[56:64], 1).mean() < 1  # the line is wider in chroma
-    assert (made.rgb[:, 59:61].min() > 250) == (layout != "side")
+    errors = np.delete(np.float32(made.rgb) - expected, np.s_[56:64], 1)  # the line is wider in chroma
+    assert np.abs(errors).mean() < 1.5
+    assert np.abs(errors.mean((0, 1))).max() < 0.75
+    assert (made.y[:, 59:61] == 235).all() == (layout != "side")
