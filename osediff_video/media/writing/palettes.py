@@ -19,20 +19,25 @@ NUMBERED = Fraction(1, 25)
 """The clock of all frames here, which have their numbers for times: filters round those of finer ones."""
 
 PALETTE_PIXELS = 100_000
-"""Of a larger frame, about so many are counted for its palette."""
+"""Of a larger, colourful frame, about so many are counted for its palette. In graphics, a sample would miss lines."""
 
 MANY_COLORS = 256 * 4**3
 """Pillow matches colours to within 4 code values, FFmpeg exactly. With so many, a palette is no finer than that, and
 FFmpeg takes over ten times as long."""
 
 
-def find_palette(frames: Iterable[VideoFrame], plan: EncoderPlan) -> VideoFrame:
+def is_colorful(frame: VideoFrame, plan: EncoderPlan) -> bool:
+    return not plan.alpha and frame.to_image().getcolors(MANY_COLORS) is None
+
+
+def find_palette(frames: Iterator[VideoFrame], plan: EncoderPlan) -> VideoFrame:
+    first = next(frames)
     graph = Graph()
-    step = max(1, math.isqrt(plan.width * plan.height // PALETTE_PIXELS))
+    step = max(1, math.isqrt(plan.width * plan.height // PALETTE_PIXELS)) if is_colorful(first, plan) else 1
     sampler = graph.add("scale", f"ceil(iw/{step}):ceil(ih/{step}):flags=neighbor")
     maker = graph.add("palettegen", f"reserve_transparent={int(plan.alpha)}")
     graph.link_nodes(add_video_buffer(graph, plan), sampler, maker, graph.add("buffersink")).configure()
-    for frame in chain(frames, [None]):
+    for frame in chain([first], frames, [None]):
         graph.vpush(frame)
     palette = graph.vpull()
     palette.pts = 0
@@ -44,9 +49,11 @@ def dither(frames: Iterator[VideoFrame], palette: VideoFrame, plan: EncoderPlan)
     first = next(frames, None)
     if first is None:
         return
-    is_colorful = not plan.alpha and first.to_image().getcolors(MANY_COLORS) is None
     scene = chain([first], frames)
-    yield from dither_with_pillow(scene, palette) if is_colorful else dither_with_ffmpeg(scene, palette, plan)
+    if is_colorful(first, plan):
+        yield from dither_with_pillow(scene, palette)
+    else:
+        yield from dither_with_ffmpeg(scene, palette, plan)
 
 
 def dither_with_pillow(frames: Iterable[VideoFrame], palette: VideoFrame) -> Iterator[VideoFrame]:

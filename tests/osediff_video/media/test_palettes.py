@@ -33,3 +33,9 @@ def test_many_colours_are_as_right_on_average_as_with_exact_matching(tmp_path, m
     monkeypatch.setattr("osediff_video.media.writing.palettes.MANY_COLORS", 1 << 20)
     exact = measure_error(tmp_path / "exact")
     assert quick != exact and quick < 1.05 * exact
+
+
+def test_thin_lines_of_large_graphics_keep_their_colours(tmp_path):
+    frame = np.full((720, 1280, 3), 255, np.uint8)
+    frame[:, 100:103] = 255 * np.eye(3, dtype=np.uint8)
+    assert np.array_equal(convert([frame] * 2, tmp_path), [frame] * 2)
