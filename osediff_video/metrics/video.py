@@ -80,14 +80,14 @@ def measure_flicker(previous: Pair, pair: Pair) -> tuple[float, float]:
     return count * sum(change) / 3, count
 
 
-def measure_flow_flicker(before: ImageArray, now: ImageArray, estimate: Estimator) -> tuple[float, float]:
-    """Return the summed change along the motion, outside occlusions, and the number of those pixels."""
-    # at half size, the flow follows objects rather than their flicker
-    small = half(now), half(before)
-    backward = estimate(*small)
+def measure_flow_flicker(before: ImageArray, now: ImageArray, backward: Flow, forward: Flow) -> tuple[float, float]:
+    """Return the summed change along the motion, outside occlusions, and the number of those pixels.
+
+    The flows have half the size, at which they follow objects rather than their flicker.
+    """
     size = now.shape[1], now.shape[0]
     flow = resize_flow(backward, *now.shape[:2])
-    seen = cv2.resize(still_or_seen(backward, estimate(*small[::-1])).view(np.uint8), size)
+    seen = cv2.resize(still_or_seen(backward, forward).view(np.uint8), size)
     seen[mask_inside(flow, get_positions(*now.shape[:2]) + flow) == 0] = 0
     change = cv2.absdiff(warp(before.astype(np.float32), flow), now.astype(np.float32))
     count = cv2.countNonZero(seen)
@@ -145,12 +145,10 @@ class VideoScores:
             backward = self.estimate(pair.reference, previous.reference)
             forward = self.estimate(previous.reference, pair.reference)
             measured["e_warp"] = warping_error(previous.result, pair.result, backward, forward)
-        if "e_star_warp" in self.names or "mawe" in self.names:
-            measured |= self.measure_own_motion(half(previous.result), half(pair.result))
+        if any(name in self.names for name in ("e_star_warp", "mawe", "flow_flicker")):
+            measured |= self.measure_own_motion(previous.result, pair.result)
         if "flicker" in self.names:
             measured["flicker"] = measure_flicker(previous, pair)
-        if "flow_flicker" in self.names:
-            measured["flow_flicker"] = measure_flow_flicker(previous.result, pair.result, self.estimate)
         if "tof" in self.names:
             difference = farneback(previous.result, pair.result) - farneback(previous.reference, pair.reference)
             measured["tof"] = float(np.sqrt(square_length(difference)).mean()), 1
@@ -161,9 +159,14 @@ class VideoScores:
         return {name: value for name, value in measured.items() if name in self.names}
 
     def measure_own_motion(self, before: ImageArray, now: ImageArray) -> Measured:
-        backward = self.estimate(now, before)
-        error, weight = warping_error(before, now, backward, self.estimate(before, now))
+        small_before = half(before)
+        small_now = half(now)
+        backward = self.estimate(small_now, small_before)
+        forward = self.estimate(small_before, small_now)
+        error, weight = warping_error(small_before, small_now, backward, forward)
         measured = {"e_star_warp": (error, weight)}
+        if "flow_flicker" in self.names:
+            measured["flow_flicker"] = measure_flow_flicker(before, now, backward, forward)
         moved_px = float(np.sqrt(square_length(backward)).mean())
         if weight and moved_px > 0:
             measured["mawe"] = 255**2 * error / weight / (MAWE_MOTION * moved_px), 1
