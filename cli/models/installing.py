@@ -93,9 +93,10 @@ def pull_entry(entry: "Entry", target: Path, offline: bool) -> "Bundle":
 def remove(name: str, yes: bool) -> None:
     """Delete the model NAME, which you pulled or imported, from this machine."""
     from image_core.models.catalogue import models_folder, remove_model
-    from image_core.models.download import faces
+    from image_core.models.download.removal import list_pulled_files, remove_pulled_files
 
-    folder = faces.get_folder() if faces.is_named(name) else models_folder() / name
+    files = list_pulled_files(name)
+    folder = files[0].parent if files else models_folder() / name
     if not yes:
         click.confirm(f"Delete {printable(str(folder))}?", abort=True, err=True)
-    say(f"{faces.remove_files() if faces.is_named(name) else remove_model(name)}: removed")
+    say(f"{remove_pulled_files(name) if files else remove_model(name)}: removed")

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
-from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
+from image_core.errors import CheckpointError, ModelNotFoundError
 from image_core.models import catalogue
 from image_core.storage.files import sha256
 
@@ -101,17 +101,4 @@ def verify_files() -> Path:
     for name, digest in HASHES.items():
         if sha256(path := find_file(name)) != digest:
             raise CheckpointError(f"{path}: does not match its hash; osediff-video models pull {NAME} replaces it")
-    return get_folder()
-
-
-def remove_files() -> Path:
-    """Delete the two files, and return their folder. Raises ModelNotFoundError or OutputError."""
-    present = [path for name in HASHES if (path := get_folder() / name).is_file()]
-    if not present:
-        raise ModelNotFoundError(f"{NAME} is not on this machine")
-    for path in present:
-        try:
-            path.unlink()
-        except OSError as error:
-            raise OutputError(f"{path}: cannot be removed: {error}") from error
     return get_folder()

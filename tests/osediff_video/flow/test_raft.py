@@ -141,3 +141,5 @@ def test_raft_is_pulled_and_then_named_in_upscale_and_eval(small, hub, tmp_path,
     assert np.array_equal(read(tmp_path / "named.mkv")[-1].image, read(tmp_path / "file.mkv")[-1].image)
     named, of_file, of_dis = (run("eval", source, "--flow", flow).stdout for flow in ("raft", str(small), "dis"))
     assert named == of_file != of_dis
+    assert run("models", "remove", "raft", "--yes").exit_code == 0
+    assert "models pull raft" in run("eval", source, "--flow", "raft").stderr
