@@ -51,6 +51,11 @@ def mask_inside(image: NDArray, places: Values) -> Values:
     return ((x >= -0.5) & (x <= width - 0.5) & (y >= -0.5) & (y <= height - 0.5)).astype(np.float32)
 
 
+def find_inside(flow: Flow) -> Values:
+    """Return 1 where a flow ends within the other picture, else 0."""
+    return mask_inside(flow, get_positions(*flow.shape[:2]) + flow)
+
+
 def resize_flow(flow: Flow, height: int, width: int) -> Flow:
     """Return a flow on a grid of another size, in the pixels of that grid."""
     rows, columns = flow.shape[:2]

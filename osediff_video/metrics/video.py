@@ -7,7 +7,7 @@ import cv2
 import numpy as np
 
 from osediff_video.flow.estimate import Estimator
-from osediff_video.flow.warp import Flow, get_positions, mask_inside, resize_flow, warp
+from osediff_video.flow.warp import Flow, find_inside, resize_flow, warp
 from osediff_video.metrics.image import Scorers, image_scores
 from osediff_video.metrics.names import METRICS
 from osediff_video.types import ImageArray
@@ -88,7 +88,7 @@ def measure_flow_flicker(before: ImageArray, now: ImageArray, backward: Flow, fo
     size = now.shape[1], now.shape[0]
     flow = resize_flow(backward, *now.shape[:2])
     seen = cv2.resize(still_or_seen(backward, forward).view(np.uint8), size)
-    seen[mask_inside(flow, get_positions(*now.shape[:2]) + flow) == 0] = 0
+    seen[find_inside(flow) == 0] = 0
     change = cv2.absdiff(warp(before.astype(np.float32), flow), now.astype(np.float32))
     count = cv2.countNonZero(seen)
     return count * sum(cv2.mean(change, seen)[:3]) / 3, count

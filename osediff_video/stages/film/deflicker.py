@@ -14,7 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.images import scaled_size
-from osediff_video.flow.warp import resize_flow, warp
+from osediff_video.flow.warp import find_inside, resize_flow, warp
 from osediff_video.planes.yuv import Floats, read_yuv, resize_plane
 from osediff_video.shots.edits import is_unrelated
 from osediff_video.stage import Stage
@@ -24,7 +24,6 @@ from osediff_video.stages.film.window import (
     Window,
     change_sources,
     count_frames,
-    find_inside,
     group_pictures,
     map_windows,
     read_flow,

@@ -16,14 +16,13 @@ from numpy.typing import NDArray
 
 from image_core.images import scaled_size
 from osediff_video.flow.duplicates import HELD_PEAK
-from osediff_video.flow.warp import filter_median, resize_flow, resize_to_blocks, warp, warp_blocks
+from osediff_video.flow.warp import filter_median, find_inside, resize_flow, resize_to_blocks, warp, warp_blocks
 from osediff_video.planes.yuv import Floats, read_yuv, resize_plane
 from osediff_video.stage import Stage
 from osediff_video.stages.film.window import (
     USUAL_RATE,
     Window,
     change_sources,
-    find_inside,
     group_pictures,
     map_windows,
     read_flow,

@@ -12,7 +12,6 @@ from typing import Generic, TypeVar
 import numpy as np
 from numpy.typing import NDArray
 
-from osediff_video.flow.warp import get_positions, mask_inside
 from osediff_video.planes.yuv import Floats, add_changes
 from osediff_video.stages.motion import get_movement
 from osediff_video.stages.pictures import get_showing
@@ -123,8 +122,3 @@ def read_flow(frame: Frame) -> Floats:
     """Return the flow to the previous frame at half size, (h, w, 2) in pixels of that size."""
     (height, width), flow = ((side + 1) // 2 for side in frame.size), get_movement(frame).coarse_flow
     return np.zeros((height, width, 2), np.float32) if flow is None else np.stack(list(flow[:, :height, :width]), -1)
-
-
-def find_inside(flow: Floats) -> Floats:
-    """Return 1 where a flow ends within the other picture, else 0."""
-    return mask_inside(flow, get_positions(*flow.shape[:2]) + flow)
