@@ -45,7 +45,7 @@ from osediff_video.stages.recurrent.live import LiveRestore
 from osediff_video.stages.recurrent.stage import Restore
 from osediff_video.stages.resize import Resize
 from osediff_video.stages.restore_color import RestoreColor
-from osediff_video.stages.strength import build_strength
+from osediff_video.stages.strength import Strength
 from osediff_video.stages.tape.dedot import Dedot
 from osediff_video.stages.temporal.anchors import LinkedAnchors
 from osediff_video.stages.temporal.blend import Blend
@@ -73,7 +73,7 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
         None if restore or model.has_detail else Resize(plan.upscaled_size),  # --model none
         Blend(scenes) if needs_blend and options.temporal != "off" else None,  # a generative model has its filter
         build_per_scene(scenes, "guard", Guard),  # puts back erased content; on by option or by the model's default
-        build_strength(scenes),  # blends the result of lite with a plain resize
+        Strength(scenes) if model.is_cascade else None,  # blends the result of lite with a plain resize
         build_video_faces(scenes, plan.source),  # after the guard, which would take their new detail for an error
         build_per_scene(scenes, "stabilize", lambda _: Stabilize()),  # moves the result onto that path
         *plan.stages,  # the user's own

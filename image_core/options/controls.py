@@ -18,6 +18,9 @@ class Options(Protocol):
     @property
     def scale(self) -> float: ...
 
+    @property
+    def strength(self) -> float: ...
+
 
 class Controls(NamedTuple):
     """Hold an amount for each kind of damage, from 0 to 1: as it was found, or as it is to be removed."""
@@ -56,6 +59,11 @@ DEBLOCK_ON_GRAIN = 0.15
 USUAL_DENOISE = 0.5
 """What auto is for a community model with this control: the default of realesr-general's authors."""
 
+SOFT = 0.15, 0.3
+NOISY = 0.0, 0.5
+BLOCKY = 0.7, 1.0
+"""The blur over which the source's share in a result rises, and the noise and compression over which it falls to 0."""
+
 
 class Calibration(NamedTuple):
     """Map the damage that was found to the controls that give the best result.
@@ -64,6 +72,7 @@ class Calibration(NamedTuple):
     gains, offsets: of each control, as a linear function of its amount.
     blur_per_halos: so much of the blur is left for each unit of halos, which sharpening would strengthen.
     most_deblur: auto sharpens no more than this. Beyond it, the outlines of a soft film or tape turn hard.
+    most_source_share: so much of soft live action is a plain resize, whose texture keeps it looking photographed.
     image_row: the row that a model with this one for video takes for single images.
     """
 
@@ -71,6 +80,7 @@ class Calibration(NamedTuple):
     gains: Controls
     offsets: Controls
     most_deblur: float = 1.0
+    most_source_share: float = 0.0
     blur_per_halos: float = 0.0
     image_row: str = "image"
 
@@ -82,6 +92,11 @@ class Calibration(NamedTuple):
         lines = zip(found, self.gains, self.offsets, strict=True)
         chosen = round_controls(Controls(*(gain * amount + offset for amount, gain, offset in lines)))
         return chosen._replace(denoise=max(chosen.denoise, LEAST_DENOISE), deblur=min(chosen.deblur, self.most_deblur))
+
+    def source_share(self, found: Controls) -> float:
+        """Return the share of the resized source in a result of live action."""
+        damage = max(position_in(found.denoise, NOISY), position_in(found.deblock, BLOCKY))
+        return round_amount(self.most_source_share * position_in(found.deblur, SOFT) * (1 - damage))
 
 
 CALIBRATIONS = {
@@ -103,6 +118,7 @@ CALIBRATIONS = {
         gains=Controls(1, 1.6, 1, 1),
         offsets=Controls(-0.05, 0, -0.15, -0.2),
         most_deblur=0.45,
+        most_source_share=0.45,
         image_row="x4 image",
     ),
     "faithful": Calibration(
@@ -149,8 +165,18 @@ def name_degrees(amounts: Controls, is_image: bool) -> list[str]:
     return [*map(degree, others), degree(compression, limits)]
 
 
+def position_in(amount: float, limits: tuple[float, float]) -> float:
+    """Return 0 up to the first limit, rising to 1 at the second."""
+    low, high = limits
+    return min(max((amount - low) / (high - low), 0), 1)
+
+
+def round_amount(amount: float) -> float:
+    return round(STEP * round(min(max(amount, 0), 1) / STEP), 2)
+
+
 def round_controls(estimate: Controls) -> Controls:
-    return Controls(*(round(STEP * round(min(max(amount, 0), 1) / STEP), 2) for amount in estimate))
+    return Controls(*map(round_amount, estimate))
 
 
 def given_controls(options: Options) -> dict[str, float]:
@@ -202,7 +228,8 @@ def describe(options: Options, found: Controls, is_image: bool = False, video: C
     """
     amounts = zip(KINDS, found, name_degrees(found, is_image), strict=True)
     words = ", ".join(f"{kind} {amount:g} ({word})" for kind, amount, word in amounts if amount)
-    if choose_calibration(options, is_image, video).is_clean(found):
+    calibration = choose_calibration(options, is_image, video)
+    if calibration.is_clean(found):
         words = f"a clean source, with {words}" if words else "a clean source"
     chosen, given = chosen_controls(options, found, is_image, video), given_controls(options)
     reasons = [f"{', '.join(given)} {'is' if len(given) == 1 else 'are'} fixed"] if given else []
@@ -212,6 +239,8 @@ def describe(options: Options, found: Controls, is_image: bool = False, video: C
         reasons.append("auto chooses the values that work best with this model")
     elif not any(chosen) and any(found._replace(**given)):
         reasons.append("too little damage to need repair")
+    if "deblur" not in given and (share := calibration.source_share(found)):
+        reasons.append(f"with --strength {options.strength * (1 - share):.3g} for live action, which is soft")
     return f"{words}{USING}{chosen.flags}" + (f" ({'; '.join(reasons)})" if reasons else "")
 
 

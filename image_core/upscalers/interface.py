@@ -19,7 +19,7 @@ from image_core.errors import CheckpointError, NotFiniteError
 from image_core.images import ImageArray, Region, Values, factor_between, grey_as, peak, scaled_size
 from image_core.kernel.choice import NO_KERNEL
 from image_core.options.capabilities import Capabilities
-from image_core.options.controls import USUAL_CALIBRATION, Controls, chosen_controls
+from image_core.options.controls import USUAL_CALIBRATION, Controls, choose_calibration, chosen_controls
 from image_core.options.needs import LATENT
 from image_core.options.objections import judge_options, raise_refusal, require
 from image_core.options.upscale import MAX_STRENGTH, UpscaleOptions, with_defaults
@@ -186,6 +186,8 @@ class Upscaler:
     blend = BlendProfile()
     calibration = USUAL_CALIBRATION
     """Chooses the automatic controls for a video that it upscales."""
+    source_share = 0.0
+    """The share of a plain resize in live action, which is chosen together with `--deblur auto`."""
     spec: LoadSpec | None = None
     """What a one-step model was loaded from."""
     loaded_as: dict[str, Any] | None = None
@@ -357,6 +359,8 @@ class Upscaler:
         chosen = chosen_controls(self.options, found or Controls(), is_image, self.calibration)
         offered = Controls._fields if self.estimator else self.controls
         other.options = replace(self.options, **{name: getattr(chosen, name) for name in offered})
+        if found and self.options.deblur == "auto":
+            other.source_share = choose_calibration(self.options, is_image, self.calibration).source_share(found)
         return other
 
     @property

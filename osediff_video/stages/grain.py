@@ -1,19 +1,18 @@
 """Add fine luma grain, which hides the waxy look of restored skin and foliage."""
 
-from collections import deque
 from collections.abc import Iterator
 from statistics import NormalDist
 
 import cv2
 import numpy as np
 
-from image_core.images import scaled_size
 from image_core.kernel.expression import Expression, read_plane
 from image_core.kernel.resampling import make_centred_filter, stretch
 from image_core.upscalers.added_detail import ramp
 from osediff_video.options.video import VideoOptions
-from osediff_video.planes.yuv import Floats, add_changes, read_yuv, resize_plane
+from osediff_video.planes.yuv import Floats, add_changes, read_yuv
 from osediff_video.stage import Stage
+from osediff_video.stages.live_action import LiveActionMeter
 from osediff_video.types import Frame
 
 SIZE_PX, SIZE_PER_SCALE = 0.3, 0.1
@@ -34,11 +33,6 @@ SHADING = 0.15, 0.5, 6.0, 12.0
 """The result's local contrast, in 8-bit code values: auto rises between the first two, and falls between the others.
 Below them lie a clear sky and painted fills, above them texture that needs no grain."""
 
-LIVE_ACTION, DRAWING = 0.32, 0.4
-"""The `flatness` up to which a picture gets all of auto, and from which it gets none."""
-
-JUDGED_PIXELS, JUDGED_FRAMES, EDGE, EVEN, BLACK = 80_000, 4, 40, 3, 6
-
 
 class Grain(Stage):
     """Add grain that is strongest in the midtones. Its pattern depends on the frame's number and timestamp alone."""
@@ -47,35 +41,22 @@ class Grain(Stage):
 
     def __init__(self, options: VideoOptions) -> None:
         self.amount = None if options.grain == "auto" else options.grain
-        self.context = JUDGED_FRAMES - 1 if self.amount is None else 0
+        self.context = LiveActionMeter.context if self.amount is None else 0
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
-        recent = deque[float](maxlen=JUDGED_FRAMES)
+        live_action = LiveActionMeter()
         for frame in frames:
             (height, width), source = frame.size, frame.source
             luma, factor = read_yuv(source, source.size)[0].clip(0, 255), height / source.size[0]
             weight = (1 - find_graphics(luma)) * np.sqrt(luma * (255 - luma)) / 127.5
             if (amount := self.amount) is None:
-                recent.append(flatness(luma))
-                most = np.interp(factor, AUTO_FACTORS, AUTO_AMOUNTS)
-                amount = float(np.interp(np.mean(recent), (LIVE_ACTION, DRAWING), (most, 0)))
+                amount = float(np.interp(factor, AUTO_FACTORS, AUTO_AMOUNTS)) * live_action.measure(luma)
                 weight *= smoothness(read_yuv(frame, source.size)[0])
             if amount:
                 draw = np.random.default_rng([frame.index, frame.pts % 2**63])
                 grain = pattern(draw, height, width, SIZE_PX + SIZE_PER_SCALE * factor)
                 frame = add_changes(frame, [grain * stretch(amount * weight, frame.size)])
             yield frame
-
-
-def flatness(luma: Floats) -> float:
-    """Return the share of even pixels beside strong edges: drawings are flat up to their outlines, objects shaded."""
-    size = scaled_size(luma.shape[0], luma.shape[1], min(1, (JUDGED_PIXELS / luma.size) ** 0.5))
-    small, square = cv2.convertScaleAbs(resize_plane(luma, size)), np.ones((3, 3))
-    small = small[len(small) // 6 : len(small) * 7 // 10 + 1]  # subtitles would count as drawing
-    edges = cv2.morphologyEx(small, cv2.MORPH_GRADIENT, square) > EDGE
-    beside = (cv2.dilate(edges.view(np.uint8), square, iterations=3) > 0) & ~edges & (small > BLACK)  # not in bars
-    is_even = cv2.morphologyEx(cv2.medianBlur(small, 5), cv2.MORPH_GRADIENT, square) <= EVEN
-    return float((is_even & beside).sum() / (beside.sum() + 0.01 * small.size))  # a lone logo does not decide
 
 
 def smoothness(luma: Floats) -> Floats:

@@ -1,4 +1,4 @@
-"""Apply `--strength` to a video of a cascade, whose networks and temporal stages all work at full strength."""
+"""Apply the strength to a video of a cascade, whose networks and temporal stages all work at full strength."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
@@ -10,29 +10,29 @@ from numpy.typing import NDArray
 
 from image_core.images import with_depth
 from image_core.upscalers.lanczos import resize_lanczos
+from osediff_video.planes.yuv import read_yuv
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Stage
+from osediff_video.stages.live_action import LiveActionMeter
 from osediff_video.stages.resize import resize_planes
 from osediff_video.types import Frame
 
 
 @dataclass
 class Strength(Stage):
-    """Blend each result with its source, resized with Lanczos."""
+    """Blend each result with its source, resized with Lanczos: by `--strength`, and further for soft live action."""
 
     scenes: SceneOverrides
-    uses_device = restarts = False
+    context = LiveActionMeter.context
+    uses_device = False
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
+        meter = LiveActionMeter()
         for frame in frames:
-            strength = self.scenes.at(frame).upscaler.options.strength
+            model = self.scenes.at(frame).upscaler
+            live_action = meter.measure(read_yuv(frame.source, frame.source.size)[0])
+            strength = model.options.strength * (1 - live_action * model.source_share)
             yield frame if strength == 1 else blend_with_source(frame, strength)
-
-
-def build_strength(scenes: SceneOverrides) -> Strength | None:
-    """Return the stage if a scene needs it. Other models apply the strength themselves."""
-    is_reduced = any(scene.upscaler.options.strength < 1 for scene in (scenes.usual, *scenes.own))
-    return Strength(scenes) if is_reduced and scenes.usual.upscaler.is_cascade else None
 
 
 def blend_with_source(frame: Frame, strength: float) -> Frame:

@@ -4,6 +4,7 @@ import html
 import re
 import shlex
 
+import cv2
 import numpy as np
 import pytest
 from click.testing import CliRunner
@@ -11,6 +12,7 @@ from PIL import Image
 
 from cli.main import cli
 from image_core.images import resize_bicubic
+from image_core.options.controls import CALIBRATIONS, Controls
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, restore, upscale, upscale_frames, upscale_image
 from tests.support.media_files import read
 from tests.support.tiny_compact import pan, write_clip
@@ -49,6 +51,39 @@ def test_a_video(model, tmp_path):
 def test_frames_in_rgb_at_0_are_resized():
     least = list(upscale_frames(FRAMES, model="lite", options=UpscaleOptions(strength=0), video=VideoOptions(grain=0)))
     assert np.abs(np.float32(least) - list(upscale_frames(FRAMES, model="none", scale=4))).max() <= 1
+
+
+def draw_circles():
+    drawing = np.full((96, 128, 3), 150, np.uint8)
+    for x, y, *colour in np.random.default_rng(0).integers(20, 110, (6, 5)).tolist():
+        cv2.circle(drawing, (x, y), 22, [2 * value for value in colour], -1)
+        cv2.circle(drawing, (x, y), 22, (20, 20, 20), 1, cv2.LINE_AA)
+    return drawing
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(("picture", "is_live_action"), [(pan(1, 96, 128)[0], True), (draw_circles(), False)])
+def test_auto_blends_soft_live_action_as_its_message_says_but_no_drawing(picture, is_live_action, tmp_path):
+    source = write_clip(tmp_path / "in.mkv", 2 * [cv2.GaussianBlur(picture, (0, 0), 1)])
+    messages = []
+
+    def run(**options):
+        how = {"encoding": Encoding("ffv1"), "video": VideoOptions(grain=0), "report": messages.append}
+        result = upscale(source, tmp_path / "out.mkv", options=UpscaleOptions(4, **options), overwrite=True, **how)
+        return np.float32([frame.planes.y for frame in read(result.target)])
+
+    automatic = run()
+    [found] = [message for message in messages if "using:" in message]
+    flags = {name: float(value) for name, value in re.findall(r"--(\w+) ([\d.]+)", found)}
+    assert flags["strength"] < 0.7
+    assert np.abs(automatic - run(**flags if is_live_action else flags | {"strength": 1})).max() <= 1
+
+
+@pytest.mark.parametrize(
+    "found", [Controls(deblur=0.15), Controls(deblur=1, denoise=0.5), Controls(deblur=1, deblock=1)], ids=str
+)
+def test_a_sharp_or_badly_damaged_source_has_no_share(found):
+    assert CALIBRATIONS["x4"].source_share(found) == 0
 
 
 @pytest.mark.integration
