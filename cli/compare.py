@@ -67,10 +67,10 @@ def compare(first: Path, second: Path, output: Path | None, layout: Layout, over
     from image_core.upscalers.lanczos import Lanczos
     from osediff_video.planning.plan import plan_opened
     from osediff_video.run.video import require_verified, run_plan
-    from osediff_video.sources.comparison import open_comparison
+    from osediff_video.sources.comparison import WITHOUT_ANALYSIS, open_comparison
 
     printer = VideoPrinter(second)
-    order = Order(second, target, 1.0, how, overwrite=overwrite)
+    order = Order(second, target, 1.0, how, WITHOUT_ANALYSIS, overwrite=overwrite)
     plan = plan_opened(open_comparison(first, second, layout), order, sources=(first, second))
     plan = replace(plan, is_private=is_closed)
     progress = partial(printer.show_progress, Task(second, target))

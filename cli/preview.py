@@ -79,7 +79,7 @@ def preview(
 
     from cli.jobs.progress import VideoPrinter
     from osediff_video.planning.plan import plan_opened
-    from osediff_video.sources.comparison import open_comparison
+    from osediff_video.sources.comparison import WITHOUT_ANALYSIS, open_comparison
     from osediff_video.workflow.batch.videos import describe_plan
     from osediff_video.workflow.preview.sample import make_sample
     from osediff_video.workflow.preview.side_job import run_side_job
@@ -98,7 +98,7 @@ def preview(
         file = Path(folder) / "sample.mkv"
         sample = make_sample(source, file, upscaler, how, options, at_s, Fraction(seconds), progress, show_plan)
         printer.end()
-        order = Order(file, target, 1.0, how, overwrite=overwrite, restart=True)
+        order = Order(file, target, 1.0, how, WITHOUT_ANALYSIS, overwrite=overwrite, restart=True)
         plan = plan_opened(open_comparison(source, file, "side", sample.part), order, sources=(source,))
         plan = replace(plan, is_private=output is None and is_private(source, target))
         result = run_side_job("writing the comparison", plan)

@@ -26,6 +26,9 @@ WIPE_S = 4.0
 LINE_PX = 2
 HIGHER_RATE = 1.03
 
+WITHOUT_ANALYSIS = VideoOptions(temporal="off")
+"""The options of the job that writes a comparison: no stage needs its scene changes."""
+
 
 def common_size(first: tuple[int, int], second: tuple[int, int], layout: Layout) -> tuple[int, int]:
     """Return height and width at which both are shown: the larger's, even, shrunk if the whole is too wide."""

@@ -74,8 +74,9 @@ def find_graphics(luma: Floats) -> Floats:
     rim = np.flatnonzero(is_flat > cv2.erode(is_flat, np.ones((3, 3))))
     hard, whole = (np.bincount(labels.take(rim), weights, count) for weights in (far.take(rim) > HARD_EDGE, None))
     shares = np.interp((hard + 1e-3) / (whole + 1e-3), HARD_SHARES, (0, 1))
-    shares *= np.bincount(labels.ravel(), minlength=count) >= LEAST_AREA * luma.size
-    shares[0] = 0
+    shares *= np.bincount(labels[is_flat.view(bool)], minlength=count) >= LEAST_AREA * luma.size
+    if not shares.any():
+        return np.zeros_like(luma)
     return cv2.dilate(shares.astype(np.float32).take(labels), np.ones((WINDOW_PX + 2,) * 2, np.uint8))
 
 

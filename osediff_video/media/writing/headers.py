@@ -44,9 +44,11 @@ def parameters_of(path: Path) -> tuple[str, bytes]:
 
 def decoding_differences(result: Path, segments: Sequence[Segment], folder: Path) -> Iterator[str]:
     """Yield a phrase if the first frames of a segment decode otherwise in the result than in their own file."""
+    if len(segments) < 2:
+        return
     with open_container(result) as container:
         stream = video_stream(container, result)
-        if len(segments) < 2 or not stream.codec_context.extradata:
+        if not stream.codec_context.extradata:
             return
         packets, number = (packet for packet in container.demux(stream) if packet.size), 0
         for segment in segments:
