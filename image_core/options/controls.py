@@ -59,7 +59,7 @@ DEBLOCK_ON_GRAIN = 0.15
 USUAL_DENOISE = 0.5
 """What auto is for a community model with this control: the default of realesr-general's authors."""
 
-SOFT = 0.15, 0.3
+SOFT = 0.1, 0.2
 NOISY = 0.0, 0.5
 BLOCKY = 0.7, 1.0
 """The blur over which the source's share in a result rises, and the noise and compression over which it falls to 0."""

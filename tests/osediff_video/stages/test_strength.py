@@ -80,7 +80,7 @@ def test_auto_blends_soft_live_action_as_its_message_says_but_no_drawing(picture
 
 
 @pytest.mark.parametrize(
-    "found", [Controls(deblur=0.15), Controls(deblur=1, denoise=0.5), Controls(deblur=1, deblock=1)], ids=str
+    "found", [Controls(deblur=0.1), Controls(deblur=1, denoise=0.5), Controls(deblur=1, deblock=1)], ids=str
 )
 def test_a_sharp_or_badly_damaged_source_has_no_share(found):
     assert CALIBRATIONS["x4"].source_share(found) == 0
