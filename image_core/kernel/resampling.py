@@ -77,8 +77,7 @@ def make_lanczos_filter(old: int, new: int, channels: int) -> Filter:
     width = max(1, old / new)
     centres = (np.arange(new)[:, None] + 0.5) * old / new - 0.5
     places = np.floor(centres - 3 * width) + 1 + np.arange(4 * math.ceil(1.5 * width))
-    distances = (places - centres) / width
-    taps = np.sinc(distances) * np.sinc(distances / 3) * (np.abs(distances) < 3) * (places >= 0) * (places < old)
+    taps = evaluate_lanczos((places - centres) / width) * (places >= 0) * (places < old)
     return interleave_taps(places, taps, channels)
 
 
@@ -88,6 +87,10 @@ def interleave_taps(places: NDArray[Any], taps: NDArray[Any], channels: int) -> 
     weights[:, ::channels] = taps / taps.sum(1, keepdims=True)
     starts = (channels * places[:, :1] + np.arange(channels)).ravel()
     return Filter(starts.astype(np.int32), weights.repeat(channels, 0), is_shift=False)
+
+
+def evaluate_lanczos(distance: NDArray[np.float64], lobes: int = 3) -> NDArray[np.float64]:
+    return np.sinc(distance) * np.sinc(distance / lobes) * (np.abs(distance) < lobes)
 
 
 def evaluate_cubic(distance: NDArray[np.float64], a: float = -0.5) -> NDArray[np.float64]:

@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.kernel.expression import Expression, Filter, read_plane
+from image_core.kernel.resampling import evaluate_lanczos
 
 SOFTER_ABOVE = 1.6
 """A larger reduction takes two lobes, not three, which would leave the network's result sharper than its source."""
@@ -48,11 +49,11 @@ def resample(
 
 
 def read_resampled(plane: NDArray[Any], source: Layout, target: Layout) -> Expression:
-    return read_plane(plane, *map(make_lanczos_filter, source, target))
+    return read_plane(plane, *map(make_grid_filter, source, target))
 
 
 @lru_cache(64)
-def make_lanczos_filter(old: Axis, new: Axis) -> Filter:
+def make_grid_filter(old: Axis, new: Axis) -> Filter:
     """Return the weights from one grid to another; where the two coincide nothing is filtered."""
     step = round(new.pitch / old.pitch, 9)
     centres = round((new.edge - old.edge) / old.pitch + step / 2 - 0.5, 6) + step * np.arange(new.samples)
@@ -61,7 +62,7 @@ def make_lanczos_filter(old: Axis, new: Axis) -> Filter:
     width, lobes = max(1.0, step), 2 if step > SOFTER_ABOVE else 3
     starts, taps = np.floor(centres - lobes * width) + 1, math.ceil(2 * lobes * width)
     distances = ((starts - centres)[:, None] + np.arange(taps if step == 1 else taps + -taps % 4)) / width
-    weights = np.sinc(distances) * np.sinc(distances / lobes) * (np.abs(distances) < lobes)
+    weights = evaluate_lanczos(distances, lobes)
     return Filter(
         starts.astype(np.int32), (weights / weights.sum(1, keepdims=True)).astype(np.float32), bool(step == 1)
     )

@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.kernel.expression import Expression, Filter, read_plane, sum_weighted
-from image_core.kernel.resampling import make_centred_filter, stretch
+from image_core.kernel.resampling import evaluate_lanczos, make_centred_filter, stretch
 from osediff_video.planes.yuv import Floats, resize_plane
 
 FOUND, FOUND_ALONE, FOLLOWED = 3.3, 5.6, 1.1
@@ -128,7 +128,7 @@ def estimate_drift(mean: Floats, current: Floats) -> NDArray[np.float64]:
 
 def shift_plane(plane: Floats, shift: NDArray[np.float64]) -> Floats:
     distances = np.arange(-SEARCH_PX - 1, SEARCH_PX + 2) + shift[:, None]
-    down, across = np.sinc(distances) * np.sinc(distances / 2) * (np.abs(distances) < 2)
+    down, across = evaluate_lanczos(distances, lobes=2)
     return cv2.sepFilter2D(plane, -1, across / across.sum(), down / down.sum(), borderType=cv2.BORDER_CONSTANT)
 
 
