@@ -188,7 +188,8 @@ def check_web_ui(model, settings, refusal, notes):
             labelled = (refusal or notes[0]).replace(chosen.name, label_model(chosen.name), 1)
             assert shown.removeprefix("Not available: ").rstrip(".") in name_controls(labelled)
         else:
-            assert judge(lambda _, look=look: look())[0] == refusal
+            shown, _ = judge(lambda _, look=look: look())
+            assert (shown and shown.removeprefix("in.mkv: ")) == refusal  # a refusal of videos only names the file
 
 
 def install(model):

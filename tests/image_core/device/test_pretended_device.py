@@ -22,7 +22,7 @@ from tests.support.tiny_ram import ADAPTERS, WEIGHTS, write_ram
 from tests.support.train_recipes import ENVIRONMENT, write_images
 
 KINDS = ["cuda", "mps"]
-ONCE = ("storage/", "prompts/", "models/", "bicubic")
+ONCE = ("storage/", "prompts/", "models/", "unet_folding", "bicubic")
 """What crosses once for all frames: weights and texts."""
 
 
