@@ -1,7 +1,6 @@
 """Bad input in a real browser: one sentence where the user is looking, and the queue survives."""
 
 import socket
-import time
 from urllib.parse import urlsplit
 
 import pytest
@@ -19,6 +18,7 @@ from tests.support.browser import (
     start,
     until,
 )
+from tests.support.ray_nodes import wait_until
 
 pytestmark = pytest.mark.browser
 
@@ -91,11 +91,10 @@ def test_the_server_is_killed_during_a_job_and_the_open_tab_goes_on(chromium, fi
     with serving(films, tmp_path, slower_s=0.1) as (address, process), looking(chromium, address) as page:
         port = urlsplit(address).port
         with socket.create_connection(("127.0.0.1", port)) as upload:  # a real upload that breaks off
-            upload.sendall(
-                b"POST /api/upload?name=half.mp4 HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 99\r\n\r\nab"
-            )
-            while not list(tmp_path.rglob("half.mp4")):
-                time.sleep(0.05)
+            cookies = "; ".join(f"{one['name']}={one['value']}" for one in page.context.cookies())
+            headers = f"Host: 127.0.0.1\r\nCookie: {cookies}\r\nContent-Length: 99"
+            upload.sendall(f"POST /api/upload?name=half.mp4 HTTP/1.1\r\n{headers}\r\n\r\nab".encode())
+            wait_until(lambda: list(tmp_path.rglob("half.mp4")))
         open_source(page, "clip.mp4")
         assert not list(tmp_path.rglob("half.mp4"))
         start(page, "clip_x2")
