@@ -72,11 +72,13 @@ def write_crop(clip: Path, path: Path, unseen: bool = False) -> None:
     left, top = find_detail(frames[-2].planes.y) if unseen else CORNERS[clip.name]
     with av.open(str(path), "w") as container:
         stream = container.add_stream("ffv1", 25)
-        stream.width, stream.height = WIDTH + 2 * MARGIN, HEIGHT + 2 * MARGIN
+        encoder = stream.codec_context
+        encoder.width = WIDTH + 2 * MARGIN
+        encoder.height = HEIGHT + 2 * MARGIN
         for frame in Deinterlace().run(iter(frames)):
             parts = [
                 np.pad(plane, 2 * MARGIN // step, "edge")[(top + MARGIN) // step :, (left + MARGIN) // step :]
-                [: stream.height // step, : stream.width // step].reshape(-1, stream.width)
+                [: encoder.height // step, : encoder.width // step].reshape(-1, encoder.width)
                 for plane, step in ((frame.planes.y, 1), (frame.planes.u, 2), (frame.planes.v, 2))
             ]  # fmt: skip
             container.mux(stream.encode(av.VideoFrame.from_ndarray(np.concatenate(parts), "yuv420p")))

@@ -92,7 +92,8 @@ def write_source(clip: Path, target: Path, frames: int) -> np.ndarray:
     """Write the start of a clip at 480p, and return its last frame."""
     with av.open(str(clip)) as reader, av.open(str(target), "w") as writer:
         stream = writer.add_stream("libx264", rate=25, options={"crf": "23"})
-        stream.height, stream.width = HEIGHT, WIDTH
+        stream.codec_context.height = HEIGHT
+        stream.codec_context.width = WIDTH
         for frame in itertools.islice(reader.decode(video=0), frames):
             image = frame.to_ndarray(width=WIDTH, height=HEIGHT, format="rgb24")
             writer.mux(stream.encode(av.VideoFrame.from_ndarray(image, "rgb24")))

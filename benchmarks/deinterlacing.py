@@ -77,7 +77,9 @@ def read_frames(path: Path) -> list[av.VideoFrame]:
 def encode_mpeg2(frames: Frames, path: Path) -> list[av.VideoFrame]:
     with av.open(path, "w") as container:
         stream: Any = container.add_stream("mpeg2video", 25, {"flags": "+ildct+ilme", "qmin": "3", "qmax": "3"})
-        stream.width, stream.height, stream.thread_count = frames[0].width, frames[0].height, 1
+        stream.codec_context.width = frames[0].width
+        stream.codec_context.height = frames[0].height
+        stream.codec_context.thread_count = 1
         for frame in (*filter_frames(frames, ("setfield", "tff")), None):
             container.mux(stream.encode(frame))
     return read_frames(path)

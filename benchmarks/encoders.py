@@ -33,7 +33,9 @@ def upscaled(clip: Path, target: Path) -> Path:
     source = target.with_suffix(".mp4")
     with av.open(str(source), "w") as container:
         stream = container.add_stream("libx264", FPS, options={"crf": "21"})
-        stream.width, stream.height, stream.pix_fmt = WIDTH // 2, HEIGHT // 2, "yuv420p"
+        stream.codec_context.width = WIDTH // 2
+        stream.codec_context.height = HEIGHT // 2
+        stream.codec_context.pix_fmt = "yuv420p"
         for frame in scaled(decoded(clip, FRAMES), WIDTH, HEIGHT, "bicubic", "rgb24"):
             middle = frame.to_ndarray()[HEIGHT // 4 : HEIGHT * 3 // 4, WIDTH // 4 : WIDTH * 3 // 4]
             container.mux(stream.encode(av.VideoFrame.from_ndarray(middle.copy(), "rgb24")))

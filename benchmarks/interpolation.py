@@ -52,8 +52,8 @@ Method = Callable[[list[av.VideoFrame]], list[Frame]]
 def decoded(data: Path, clip: str, first: int, count: int, height: int = 288) -> list[av.VideoFrame]:
     with av.open(next(data.glob(clip))) as container:
         stream = container.streams.video[0]
-        scale = min(1, height / stream.height)
-        size = [2 * round(side * scale / 2) for side in (stream.width, stream.height)]
+        scale = min(1, height / stream.codec_context.height)
+        size = [2 * round(side * scale / 2) for side in (stream.codec_context.width, stream.codec_context.height)]
         frames = islice(container.decode(stream), first, first + count)
         return [frame.reformat(size[0], size[1], "yuv420p", interpolation="AREA") for frame in frames]
 

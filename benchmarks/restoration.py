@@ -48,7 +48,9 @@ def write_damaged(truth: Frames, filters: str, crf: int, path: Path, scale: int 
     graph.link_nodes(source, *steps, graph.add("buffersink")).configure()
     with av.open(str(path), "w") as container:
         stream = container.add_stream("libx264", 25, options=encoder_options("libx264", crf, "medium"))
-        stream.width, stream.height, stream.codec_context.thread_count = WIDTH // scale, HEIGHT // scale, 1
+        stream.codec_context.width = WIDTH // scale
+        stream.codec_context.height = HEIGHT // scale
+        stream.codec_context.thread_count = 1
         for number, frame in enumerate(truth):
             frame.pts, frame.time_base = number, Fraction(1, 25)
             graph.vpush(frame)

@@ -69,7 +69,7 @@ def make_truths(data: Path, patterns: Sequence[str]) -> Iterator[tuple[str, int,
 def write_source(truths: Sequence[np.ndarray], path: Path) -> None:
     with av.open(str(path), "w") as container:
         stream = container.add_stream("libx264", 25, options={"crf": "23", "threads": "1"})
-        stream.width = stream.height = SOURCE_PX
+        stream.codec_context.width = stream.codec_context.height = SOURCE_PX
         for truth in truths:
             small = resize(truth, 1 / 4, Image.Resampling.BICUBIC)
             container.mux(stream.encode(av.VideoFrame.from_ndarray(small, "rgb24")))

@@ -37,10 +37,11 @@ def write_start(clip: Path, count: int, target: Path) -> str:
     frames = decoded(clip, count)
     with av.open(str(target), "w") as container:
         stream = container.add_stream("libx264", 25, options={"crf": "0", "preset": "ultrafast"})
-        stream.width, stream.height = frames[0].width, frames[0].height
-        for frame in (*scaled(frames, stream.width, stream.height, "neighbor"), None):
+        stream.codec_context.width = frames[0].width
+        stream.codec_context.height = frames[0].height
+        for frame in (*scaled(frames, stream.codec_context.width, stream.codec_context.height, "neighbor"), None):
             container.mux(stream.encode(frame))
-    return f"{stream.width}x{stream.height}"
+    return f"{stream.codec_context.width}x{stream.codec_context.height}"
 
 
 def usage(command: list[str | Path]) -> tuple[float, float]:

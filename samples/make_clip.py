@@ -121,7 +121,9 @@ def sound(duration_s: float) -> NDArray[np.float32]:
 def main() -> None:
     with av.open(str(TARGET), "w") as container:
         video = container.add_stream("libx264", rate=RATE, options={"crf": "23", "preset": "veryslow"})
-        video.width, video.height, video.pix_fmt = WIDTH, HEIGHT, "yuv420p"
+        video.codec_context.width = WIDTH
+        video.codec_context.height = HEIGHT
+        video.codec_context.pix_fmt = "yuv420p"
         video.codec_context.time_base = Fraction(1, RATE)
         context = video.codec_context
         context.colorspace, context.color_primaries, context.color_trc, context.color_range = 1, 1, 1, 1

@@ -34,7 +34,9 @@ def main() -> None:
     with av.open(str(TARGET), "w") as container:
         options = {"crf": str(CRF), "preset": "veryfast", "tune": "grain", "threads": "1"}
         video = container.add_stream("libx264", rate=RATE, options=options)
-        video.width, video.height, video.pix_fmt = WIDTH, HEIGHT, "yuv420p"
+        video.codec_context.width = WIDTH
+        video.codec_context.height = HEIGHT
+        video.codec_context.pix_fmt = "yuv420p"
         context = video.codec_context
         context.colorspace, context.color_primaries, context.color_trc, context.color_range = 1, 1, 1, 1
         for index in range(FRAMES):

@@ -56,7 +56,7 @@ def write_yuv(path: Path, frames: Iterable[np.ndarray], rate: int = 25, pix_fmt:
         stream = container.add_stream("ffv1", rate, pix_fmt=pix_fmt)
         for number, yuv in enumerate(frames):
             if number == 0:
-                stream.height, stream.width = yuv.shape[1:]
+                stream.codec_context.height, stream.codec_context.width = yuv.shape[1:]
             frame = av.VideoFrame.from_ndarray(np.rint(yuv).clip(0, 255).astype(np.uint8, order="C"), "yuv444p")
             frame.pts = number
             frame.time_base = Fraction(1, rate)

@@ -96,7 +96,9 @@ def write_reduced(truth: Sequence[av.VideoFrame], case: Case, path: Path) -> Non
     frames = scaled(truth, round(WIDTH / case.factor), round(HEIGHT / case.factor), "bicubic")
     with av.open(str(path), "w") as container:
         stream = container.add_stream(case.codec, 25, options=encoder_options(case.codec, case.quality, "medium"))
-        stream.width, stream.height, stream.pix_fmt = frames[0].width, frames[0].height, "yuv420p"
+        stream.codec_context.width = frames[0].width
+        stream.codec_context.height = frames[0].height
+        stream.codec_context.pix_fmt = "yuv420p"
         stream.codec_context.thread_count = 1
         for frame in (*frames, None):
             container.mux(stream.encode(frame))

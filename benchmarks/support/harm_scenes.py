@@ -234,8 +234,8 @@ def write_source(scene: Scene, path: Path) -> None:
     options = {"crf": str(scene.crf), "threads": "1", **PORTABLE}
     with av.open(str(path), "w") as container:
         stream = container.add_stream("libx264", 25, options=options)
-        stream.height = scene.source.shape[1] * 2 // 3
-        stream.width = scene.source.shape[2]
+        stream.codec_context.height = scene.source.shape[1] * 2 // 3
+        stream.codec_context.width = scene.source.shape[2]
         for planes in scene.source:
             container.mux(stream.encode(av.VideoFrame.from_ndarray(planes, "yuv420p")))
         container.mux(stream.encode(None))

@@ -36,7 +36,8 @@ def through_h264(frames: ImageArrays) -> ImageArrays:
         path = Path(folder) / "video.mp4"
         with av.open(str(path), "w") as output:
             stream = output.add_stream("libx264", rate=25, options={"crf": str(CRF)})
-            stream.height, stream.width, stream.pix_fmt = *frames[0].shape[:2], "yuv420p"  # type: ignore[assignment]
+            stream.codec_context.height, stream.codec_context.width = frames[0].shape[:2]
+            stream.codec_context.pix_fmt = "yuv420p"
             for number, image in enumerate(frames):
                 frame = av.VideoFrame.from_ndarray(image, "rgb24")
                 frame.pts, frame.time_base = number, Fraction(1, 25)

@@ -60,18 +60,20 @@ def write_lossless(components: Any, path: Path) -> None:
     images, audio, rate = components.images, components.audio, Fraction(components.frame_rate).limit_denominator(1001)
     with av.open(str(path), "w") as container:
         video = container.add_stream("libx264", rate=rate, options={"crf": "0"})
-        video.height, video.width = images.shape[1:3]
-        video.pix_fmt = "yuv444p" if video.height % 2 or video.width % 2 else "yuv420p"
+        video.codec_context.height, video.codec_context.width = images.shape[1:3]
+        video.codec_context.pix_fmt = (
+            "yuv444p" if video.codec_context.height % 2 or video.codec_context.width % 2 else "yuv420p"
+        )
         video.codec_context.colorspace = BT709
         if audio:
             samples = audio["waveform"][0, :, : round(len(images) / rate * audio["sample_rate"])]
             layout = LAYOUTS.get(len(samples), f"{len(samples)}c")
             track = container.add_stream("aac", rate=int(audio["sample_rate"]), layout=layout)
             chunk = av.AudioFrame.from_ndarray(samples.float().cpu().contiguous().numpy(), format="fltp", layout=layout)
-            chunk.sample_rate, chunk.pts = track.rate, 0
+            chunk.sample_rate, chunk.pts = track.codec_context.rate, 0
             container.mux([*track.encode(chunk), *track.encode(None)])
         for image in images:
             pixels = (image[..., :3] * 255).round().clamp(0, 255).byte().cpu().contiguous().numpy()
             frame = av.VideoFrame.from_ndarray(pixels, format="rgb24")
-            container.mux(video.encode(frame.reformat(format=video.pix_fmt, dst_colorspace="ITU709")))
+            container.mux(video.encode(frame.reformat(format=video.codec_context.pix_fmt, dst_colorspace="ITU709")))
         container.mux(video.encode(None))

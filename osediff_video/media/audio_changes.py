@@ -14,6 +14,7 @@ from av.packet import Packet
 from av.stream import Stream
 from numpy.typing import NDArray
 
+from osediff_video.media.accessors import get_context
 from osediff_video.media.audio_offset import LEAST_GAP_S, MIN_CORRELATION, SAMPLE_RATE, SEEK_MARGIN_S, SILENCE, excerpt
 from osediff_video.media.container import open_container
 from osediff_video.media.cut import Cut
@@ -49,7 +50,7 @@ class ParameterWatch:
         self.mask = HEADER_MASKS.get(codec_name(stream), 0)
         if keeps_headers and codec_name(stream) == "aac":
             self.mask &= ~ADTS_CHANNELS  # another sample rate still gives FFmpeg wrong times
-        self.extradata = stream.codec_context.extradata
+        self.extradata = get_context(stream).extradata
         if codec_name(stream) == "aac" and self.extradata and stream.container.format.name != "mpegts":
             self.mask = 0  # its frames have no headers
         self.headers = Counter[int]()

@@ -163,6 +163,6 @@ def downmix(packets: Iterable[Packet]) -> Iterator[Piece]:
                     if piece is not None and piece.pts is not None and piece.time_base is not None:
                         samples = piece.to_ndarray()[0]
                         yield (
-                            piece.pts * Fraction(piece.time_base),
+                            piece.pts * piece.time_base,
                             np.full_like(samples, np.nan) if changes else samples,
                         )

@@ -25,7 +25,7 @@ def count_channels(path: Path, indices: Sequence[int]) -> int:
     if not indices:
         return 0
     with open_container(path) as container:
-        return sum(stream.channels for stream in container.streams.audio if stream.index in indices)
+        return sum(stream.codec_context.channels for stream in container.streams.audio if stream.index in indices)
 
 
 def measure_rate(path: Path, copied: Sequence[int]) -> float:

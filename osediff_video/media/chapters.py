@@ -5,6 +5,7 @@ from typing import Any
 
 from av.container import InputContainer
 
+from osediff_video.media.accessors import read_rational
 from osediff_video.media.cut import Cut
 
 SHORTEST_GAP_S = Fraction(1, 10)
@@ -19,7 +20,7 @@ def carried_chapters(container: InputContainer, cut: Cut, container_format: str)
     """
     chapters = []
     for chapter in container.chapters():
-        base = Fraction(chapter["time_base"] or 1)
+        base = read_rational(chapter["time_base"]) or Fraction(1)
         start, end = chapter["start"] * base, chapter["end"] * base
         if cut:
             first, last = cut.shift_s, cut.end_s if cut.end_s is not None else end

@@ -15,6 +15,7 @@ from av.video.stream import VideoStream
 from image_core.errors import MediaError
 from image_core.storage.reading import describe_failure
 from osediff_video.files.suffixes import PIPE
+from osediff_video.media.accessors import get_stream, read_rational
 from osediff_video.media.demuxing.feed import Feed
 from osediff_video.media.demuxing.hevc_layers import hide_unreadable_layers
 from osediff_video.media.demuxing.programme import Programme, find_programme
@@ -33,9 +34,6 @@ FAR_AHEAD = {"analyzeduration": "120000000", "probesize": "200000000"}
 
 LOCAL = {"protocol_whitelist": "file,crypto,data"}
 """What a playlist may refer to. It is FFmpeg's default for a file name, but a file object has no limit."""
-
-KEEP_BYTES = "surrogateescape"
-"""The `metadata_errors` of every container that reads or writes a source's tags: they need not be UTF-8."""
 
 PLAYLISTS = ("hls", "dash", "concat", "imf")
 """Formats for which FFmpeg itself opens other files."""
@@ -93,9 +91,7 @@ def open_demuxer(
             source = choose_input(path, programme, window)
             if isinstance(source, Feed):
                 stack.callback(source.release)
-            container = av.open(
-                source, "r", options=options, container_options=LOCAL, metadata_errors=KEEP_BYTES, timeout=IO_TIMEOUT_S
-            )
+            container = av.open(source, "r", options=options, container_options=LOCAL, timeout=IO_TIMEOUT_S)
         except (av.FFmpegError, ValueError, OSError) as error:
             raise MediaError(
                 f"{path}: not a video that FFmpeg can read, or cut off before its index ({reason(error)})"
@@ -159,7 +155,7 @@ def hides_streams(container: InputContainer) -> bool:
     if container.format.name != "mpegts":
         return container.format.name == "mpeg"
     audio = (stream for stream in list_tracks(container) if isinstance(stream, AudioStream) and stream.codec_context)
-    unknown = (stream for stream in audio if not stream.channels)
+    unknown = (stream for stream in audio if not stream.codec_context.channels)
     return any((find_start_byte(stream) or 0) < int(FAR_AHEAD["probesize"]) for stream in unknown)
 
 
@@ -180,7 +176,7 @@ def video_stream(container: InputContainer, path: Path) -> VideoStream:
         if stream.codec_context is not None:
             # not by frames: those threads report damage packets late and lose good frames at the end; one thread
             # decodes many times faster than any model works
-            stream.thread_type = "SLICE"
+            stream.codec_context.thread_type = "SLICE"
             stream.codec_context.thread_count = DECODER_THREADS
             hide_unreadable_layers(stream)
             return stream
@@ -215,7 +211,7 @@ def readable_packets(container: InputContainer, streams: Sequence[Stream]) -> It
 
 
 def demux_over_damage(container: InputContainer, streams: Sequence[Stream]) -> Iterator[Packet]:
-    packets, failures, name = container.demux(streams), 0, container.name.removeprefix(FILE)
+    packets, failures, name = container.demux(*streams), 0, container.name.removeprefix(FILE)
     while True:
         try:
             packet = next(packets, None)
@@ -227,7 +223,7 @@ def demux_over_damage(container: InputContainer, streams: Sequence[Stream]) -> I
                 check_reads(container)
                 yield from map(build_flushing_packet, streams)
                 raise UnreadableError(f"{name}: unreadable data ({reason(error)})" + pipe_advice(Path(name))) from error
-            packets = container.demux(streams)
+            packets = container.demux(*streams)
             continue
         except OSError as error:
             raise describe_failure(Path(name), error) from error
@@ -235,7 +231,7 @@ def demux_over_damage(container: InputContainer, streams: Sequence[Stream]) -> I
             check_reads(container)
         if packet is None:
             return
-        yield with_true_stamps(packet, container.format.name) if packet.stream.type == "video" else packet
+        yield with_true_stamps(packet, container.format.name) if get_stream(packet).type == "video" else packet
 
 
 def is_damage(error: Exception, container: InputContainer) -> bool:
@@ -261,10 +257,10 @@ def refine(packet: Packet, finer: int) -> None:
         packet.pts = None if packet.pts is None else packet.pts * finer
         packet.dts = None if packet.dts is None else packet.dts * finer
         packet.duration = (packet.duration or 0) * finer
-        packet.time_base = Fraction(packet.time_base) / finer
+        packet.time_base = packet.time_base / finer
 
 
 def ticks(stream: VideoStream) -> Fraction:
     """Return the seconds per unit of the stream's timestamps."""
-    assert stream.time_base is not None, "every demuxed stream has a time base"
-    return Fraction(stream.time_base)
+    assert stream.time_base, "every demuxed stream has a time base"
+    return read_rational(stream.time_base)

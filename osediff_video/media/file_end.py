@@ -27,6 +27,8 @@ TRANSPORT_PACKETS = (188, 192, 204)
 GIF_END = re.compile(rb"\0(;.{0,256})?\Z", re.DOTALL)
 """The empty block that ends a frame, and the trailer. Some writers omit that, and others add a few bytes."""
 
+PNG_END = b"\0\0\0\0IEND"
+
 UNKNOWN_AVI_FRAMES = 1 << 30
 """FFmpeg writes this count where it cannot seek back to the header."""
 
@@ -66,7 +68,7 @@ class FileEnd:
             self.video_s = max(self.video_s, end_of(packet))
             self.all_s = max(self.all_s, self.video_s)
             if packet.dts is not None and packet.time_base:
-                now_s = packet.dts * Fraction(packet.time_base)
+                now_s = packet.dts * packet.time_base
                 self.longest_s = max(self.longest_s, now_s - (now_s if self.last_s is None else self.last_s))
                 self.last_s = now_s
 
@@ -81,12 +83,15 @@ class FileEnd:
         end_byte: where the last packet ends. ends_damaged: one of the last frames is damaged.
         """
         name = self.container.format.name
-        size = max(0, self.container.size or 0)  # that of a pipe is None, and negative before PyAV 18.1.1
+        size = self.container.size or 0  # that of a pipe is None
         if self.container.name == str(PIPE):
             size = standard_input().position
         if name == "gif" and self.last_packet:  # the last packet takes in all that cannot be parsed
-            end_byte = size - self.last_packet.size + GIF_BYTES_PER_PIXEL * self.stream.width * self.stream.height
+            decoder = self.stream.codec_context
+            end_byte = size - self.last_packet.size + GIF_BYTES_PER_PIXEL * decoder.width * decoder.height
             ends_damaged = not GIF_END.search(bytes(self.last_packet))
+        if name == "apng" and self.path.is_file():  # the demuxer drops an incomplete frame without a sign
+            ends_damaged = ends_damaged or not has_png_end(self.path, end_byte)
         stop = f"at {float(self.video_s):.2f} s"
         if name == "mpegts" and all(size % length for length in TRANSPORT_PACKETS):
             return Shortfall(f"the file stops within a packet, {stop}")
@@ -100,6 +105,10 @@ class FileEnd:
         # a broadcast is cut anywhere, and the parts of a DVD title at any sector
         may_be_cut = name == "mpegts" or (name == "mpeg" and not size % SECTOR_BYTES)
         return Shortfall(f"the file stops within a frame, {stop}") if ends_damaged and not may_be_cut else None
+
+    @property
+    def path(self) -> Path:
+        return Path(self.container.name.removeprefix(FILE))
 
     @property
     def states_length(self) -> bool:
@@ -142,9 +151,9 @@ class FileEnd:
         tolerance_s = max(TOLERANCE_S, self.longest_s)
         if name == "avi" and self.stream.frames and self.stream.average_rate:
             # FFmpeg shortens the duration of a cut file; the header's count, in images of one duration, stays
-            step_s = 1 / Fraction(self.stream.average_rate)
+            step_s = 1 / self.stream.average_rate
             promised, tolerance_s = self.stream.frames * step_s, COUNT_TOLERANCE * step_s
-            if not has_rest and is_whole_riff(Path(self.container.name.removeprefix(FILE))):
+            if not has_rest and is_whole_riff(self.path):
                 self.stays_until_s = promised  # FFmpeg passes over empty chunks, which mean that nothing changes
                 return None
         if promised is None:
@@ -167,7 +176,7 @@ def end_of(packet: Packet) -> Fraction:
     stamp = packet.dts if packet.pts is None else packet.pts
     if stamp is None or not packet.time_base:
         return Fraction(0)
-    return (stamp + (packet.duration or 0)) * Fraction(packet.time_base)
+    return (stamp + (packet.duration or 0)) * packet.time_base
 
 
 def track_duration(stream: VideoStream, from_zero: bool) -> Fraction | None:
@@ -175,7 +184,7 @@ def track_duration(stream: VideoStream, from_zero: bool) -> Fraction | None:
     if from_zero:  # what FFmpeg gives for a track of Matroska is the whole file's
         return tagged_duration(stream.metadata)
     if stream.duration and stream.time_base:
-        return (stream.duration + (stream.start_time or 0)) * Fraction(stream.time_base)
+        return (stream.duration + (stream.start_time or 0)) * stream.time_base
     return None
 
 
@@ -188,6 +197,13 @@ def tagged_duration(tags: Mapping[str, str]) -> Fraction | None:
     except (ValueError, ZeroDivisionError):
         return None
     return numbers[0] * 3600 + numbers[1] * 60 + numbers[2] if len(numbers) == 3 and len(words) < 40 else None
+
+
+def has_png_end(path: Path, end_byte: int) -> bool:
+    """Return whether the last chunk of a PNG follows the last packet, which ends at `end_byte`."""
+    with open_input(path) as file:
+        file.seek(max(0, end_byte - MOST_PADDING_BYTES))
+        return PNG_END in file.read(2 * MOST_PADDING_BYTES)
 
 
 def is_whole_riff(path: Path) -> bool:

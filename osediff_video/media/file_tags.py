@@ -10,7 +10,7 @@ from av.container import OutputContainer
 from av.video.stream import VideoStream
 
 from osediff_video.images.record import find_record
-from osediff_video.media.container import KEEP_BYTES, open_container
+from osediff_video.media.container import open_container
 from osediff_video.media.yuv import black_frame
 
 STATISTICS = ("BPS", "DURATION", "NUMBER_OF_", "_STATISTICS_", "ENCODER", "ALPHA_MODE")
@@ -92,10 +92,10 @@ def missing_tags(tags: dict[str, str], container_format: str) -> list[str]:
     """Return which tags cannot be read back from a file of one black image with all of them."""
     written = io.BytesIO()
     try:
-        with av.open(written, "w", format=container_format, metadata_errors=KEEP_BYTES) as output:
+        with av.open(written, "w", format=container_format) as output:
             write_image(output, tags)
         written.seek(0)
-        with av.open(written, metadata_errors=KEEP_BYTES) as result:
+        with av.open(written) as result:
             kept = {key.lower() for key in result.metadata}
     except (av.FFmpegError, ValueError):
         return sorted(tags)
@@ -105,7 +105,7 @@ def missing_tags(tags: dict[str, str], container_format: str) -> list[str]:
 def write_image(output: OutputContainer, tags: dict[str, str]) -> None:
     stream = output.add_stream("libvpx-vp9" if output.format.name == "webm" else "mpeg4", rate=25)
     assert isinstance(stream, VideoStream)
-    stream.width = stream.height = 16
+    stream.codec_context.width = stream.codec_context.height = 16
     output.metadata.update(tags)
     frame = black_frame(16)
     frame.pts = 0

@@ -17,6 +17,7 @@ from av.video.stream import VideoStream
 
 from image_core.errors import MediaError
 from image_core.storage.reading import suppress_damage
+from osediff_video.media.accessors import read_rational
 from osediff_video.media.container import open_container, readable_packets, video_stream
 from osediff_video.media.demuxing.successors import get_decoder
 from osediff_video.media.demuxing.timeline import Timeline
@@ -114,4 +115,6 @@ def decode_keyframe(packet: Packet) -> Picture | None:
     with suppress(av.FFmpegError):
         frames = [*decoder.decode(packet), *decoder.decode(None)]
     decoder.flush_buffers()
-    return Picture(frames[0], decoder.sample_aspect_ratio) if frames and not frames[0].is_corrupt else None
+    if not frames or frames[0].is_corrupt:
+        return None
+    return Picture(frames[0], read_rational(decoder.sample_aspect_ratio))

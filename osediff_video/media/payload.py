@@ -7,6 +7,8 @@ from collections.abc import Container, Iterable
 from av.packet import Packet
 from av.stream import Disposition, Stream
 
+from osediff_video.media.accessors import get_stream
+
 START_CODE = re.compile(rb"\x00\x00\x01")
 LENGTH_BYTES_AT = {"h264": 4, "hevc": 21}
 """Where the configuration record of H.264 (ISO 14496-15, 5.3.3.1) and HEVC (8.3.3.1) gives the bytes of a length."""
@@ -69,7 +71,7 @@ class PayloadDigest:
 
 def is_content(packet: Packet) -> bool:
     """Return whether a packet holds something that is seen or heard."""
-    return packet.size > (len(EMPTY_TEXT) if packet.stream.type == "subtitle" else 0)
+    return packet.size > (len(EMPTY_TEXT) if get_stream(packet).type == "subtitle" else 0)
 
 
 def numbered(streams: Iterable[Stream], filled: Container[int]) -> dict[int, tuple[str, int]]:

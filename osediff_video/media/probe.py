@@ -17,6 +17,7 @@ from numpy.typing import NDArray
 from image_core.errors import MediaError
 from image_core.storage.reading import suppress_damage
 from osediff_video.files.suffixes import PIPE
+from osediff_video.media.accessors import read_rational
 from osediff_video.media.color import guess_matrix, is_rgb
 from osediff_video.media.container import (
     find_leaders,
@@ -154,8 +155,8 @@ def as_coded(info: VideoInfo) -> VideoInfo:
 
 def aspect_ratios(stream: VideoStream, width: int, height: int) -> tuple[Fraction, Fraction | None]:
     """Return the sample aspect ratio of coded frames, and the display aspect ratio of one view of stereo 3D."""
-    own = max(Fraction(stream.codec_context.sample_aspect_ratio or 0), Fraction(0)) or Fraction(1)
-    stated = max(Fraction(stream.sample_aspect_ratio or 0), Fraction(0))  # players trust the container first
+    own = max(read_rational(stream.codec_context.sample_aspect_ratio), Fraction(0)) or Fraction(1)
+    stated = max(read_rational(stream.sample_aspect_ratio), Fraction(0))  # players trust the container first
     packing = STEREO_PACKING.get(stream.metadata.get("stereo_mode", ""))
     if packing and stated:  # FFmpeg has multiplied Matroska's display size by the packing
         return own, stated * width / height / packing

@@ -11,6 +11,7 @@ from av.stream import Disposition, Stream
 from av.subtitles.stream import SubtitleStream
 from av.subtitles.subtitle import AssSubtitle, SubtitleSet
 
+from osediff_video.media.accessors import get_context, get_stream, read_rational
 from osediff_video.media.container import refine
 from osediff_video.media.cut import WHOLE, Cut
 from osediff_video.media.image_subtitles import MOVERS
@@ -66,9 +67,10 @@ class StreamCopy:
         Ogg reports a wrong duration for its last packet after a seek.
         """
         is_known = 0 < (packet.duration or 0) <= MOST_TICKS
-        if packet.stream.type in ("audio", "video") and not is_known and packet.dts is not None:
+        kind = get_stream(packet).type
+        if kind in ("audio", "video") and not is_known and packet.dts is not None:
             packet.duration = max(0, packet.dts - self.last_dts) if self.last_dts is not None else 0
-        elif packet.stream.type == "subtitle" and not is_known and self.stream.container.format.name in ("mp4", "mov"):
+        elif kind == "subtitle" and not is_known and self.stream.container.format.name in ("mp4", "mov"):
             packet.duration = round(UNSAID_MS * MILLISECOND / packet.time_base)
         self.last_dts = packet.dts
 
@@ -76,7 +78,7 @@ class StreamCopy:
         """Shift a packet to the clock of the cut; return False if it lies outside."""
         if packet.time_base > MILLISECOND:
             refine(packet, math.ceil(packet.time_base * FINE_TICKS_PER_S))
-        base = Fraction(packet.time_base)
+        base = read_rational(packet.time_base)
         start = None if self.cut.start_s is None else self.cut.start_s / base
         end = None if self.cut.end_s is None else self.cut.end_s / base
         time = packet.pts if packet.pts is not None else packet.dts
@@ -108,8 +110,8 @@ class SubtitleMover(StreamCopy):
 
     def __init__(self, stream: Stream, output: OutputContainer, cut: Cut, window: Window) -> None:
         super().__init__(stream, output, cut)
-        context = self.stream.codec_context
-        self.mover = MOVERS[stream.codec_context.name](window, context.extradata or b"")
+        context = get_context(self.stream)
+        self.mover = MOVERS[get_context(stream).name](window, context.extradata or b"")
         context.extradata = self.mover.header or None
 
     def convert(self, packet: Packet) -> list[Packet]:
@@ -141,7 +143,7 @@ class SubtitleConverter(StreamCopy):
         """Return the text of a packet; None where it holds none."""
         try:
             read_subtitle_text(packet).decode()  # FFmpeg's decoders refuse anything but UTF-8
-            result = self.source.decode2(packet)
+            result = self.source.codec_context.decode2(packet)
         except UnicodeDecodeError:
             self.is_utf8 = False
             return None
@@ -154,7 +156,7 @@ class SubtitleConverter(StreamCopy):
         events = [event for event in events if text_of(event).strip()]
         if not events or packet.pts is None:
             return None  # MP4 fills the gaps between lines with empty ones
-        base = Fraction(packet.time_base)
+        base = read_rational(packet.time_base)
         start, length = (round(time * base / MILLISECOND) for time in (packet.pts, packet.duration or 0))
         return Line(start, start + length, joined(events))
 
@@ -192,7 +194,7 @@ class SubtitleUnpacker(SubtitleConverter):
 def read_subtitle_text(packet: Packet) -> bytes:
     """Return the text in a subtitle packet. In MP4, its length comes before it, and binary styles after it."""
     data = bytes(packet)
-    if codec_name(packet.stream) != "mov_text":
+    if codec_name(get_stream(packet)) != "mov_text":
         return data
     length = int.from_bytes(data[:2])
     return data[2 : 2 + length]

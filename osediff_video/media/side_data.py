@@ -53,11 +53,7 @@ HEVC_RPU, HEVC_ENHANCEMENT = 62, 63
 
 def frame_side_data(frame: VideoFrame) -> set[str]:
     """Return the names of the side data of a decoded frame."""
-    try:
-        # iteration gives the kinds since PyAV 18.1.1, and the data before
-        kinds = {item if isinstance(item, SideData) else item.type for item in frame.side_data}
-    except ValueError:  # before PyAV 18.1.1 one kind without a name hides all
-        return {UNNAMED}
+    kinds = set(frame.side_data)
     unnamed = {UNNAMED} if kinds - KNOWN else set()
     return {NAMES[kind] for kind in kinds & NAMES.keys()} | unnamed
 
@@ -81,7 +77,8 @@ def find_side_data(path: Path) -> tuple[tuple[str, ...], str | None]:
         stream = video_stream(container, path)
         codec = stream.codec_context.name
         decoded = 0
-        stream.thread_type, stream.codec_context.options = "AUTO", {"skip_loop_filter": "all"}  # no pixel is looked at
+        stream.codec_context.thread_type = "AUTO"
+        stream.codec_context.options = {"skip_loop_filter": "all"}  # no pixel is looked at
         with suppress(av.FFmpegError, UnreadableError):  # damage is reported by the reader
             for number, packet in enumerate(readable_packets(container, [stream])):
                 extras |= packet_side_data(packet, codec, stream.codec_context.extradata or b"")

@@ -7,11 +7,12 @@ from contextlib import suppress
 from dataclasses import replace
 from fractions import Fraction
 
-import av
 from av.audio.fifo import AudioFifo
 from av.audio.frame import AudioFrame
+from av.filter import Graph
 from av.packet import Packet
 
+from osediff_video.media.accessors import get_stream
 from osediff_video.media.audio import AudioTranscoder
 from osediff_video.media.dvd_subtitles import END, commands
 from osediff_video.media.image_subtitles import DvbMover, segments
@@ -44,7 +45,9 @@ class Stretch:
     """
 
     def __init__(self, first: AudioFrame, slowdown: Fraction) -> None:
-        self.graph, self.fifo, self.slowdown = av.filter.Graph(), AudioFifo(), slowdown
+        self.graph = Graph()
+        self.fifo = AudioFifo()
+        self.slowdown = slowdown
         self.form, self.rate = (first.format.name, first.layout.name), first.rate
         passes = math.ceil(math.log2(slowdown))
         window_s = WINDOW_S if passes == 1 else WINDOW_S / 2
@@ -108,9 +111,9 @@ class AudioStretcher(AudioTranscoder):
 
 def slow_packet(packet: Packet, slowdown: Fraction) -> Packet:
     """Return a packet of the output on the slower clock. Audio is on it already."""
-    if slowdown == 1 or packet.stream.type == "audio":
+    if slowdown == 1 or get_stream(packet).type == "audio":
         return packet
-    if rewrite := INNER_TIMES.get(codec_name(packet.stream)):
+    if rewrite := INNER_TIMES.get(codec_name(get_stream(packet))):
         with suppress(IndexError, ValueError):  # a damaged one stays as it is
             packet = with_data(packet, rewrite(bytes(packet), slowdown))
     packet.time_base *= slowdown

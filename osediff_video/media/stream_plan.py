@@ -14,9 +14,9 @@ from av.video.stream import VideoStream
 from image_core.errors import OutputError
 from image_core.storage.reading import open_input
 from osediff_video.images.record import CREDENTIALS, CREDENTIALS_NAME
+from osediff_video.media.accessors import get_context
 from osediff_video.media.container import (
     FILE,
-    KEEP_BYTES,
     find_leaders,
     find_start_byte,
     get_programme,
@@ -150,7 +150,7 @@ def limit_sample_rates(path: Path, streams: list[StreamPlan], audio: str) -> tup
     audio: as in `VideoOptions`. Raises MediaError.
     """
     with open_container(path) as container:
-        rates = {one.index: one.sample_rate for one in container.streams.audio if has_parameters(one)}
+        rates = {one.index: one.codec_context.sample_rate for one in container.streams.audio if has_parameters(one)}
     plans, notes = [], []
     for plan in streams:
         is_too_high = rates.get(plan.index, 0) > TV_SAMPLE_RATE
@@ -315,7 +315,7 @@ def accepts(container_format: str, stream: Stream) -> bool:
         return False  # its decoder takes the number of samples from the duration of the file, which is another one here
     written = io.BytesIO()
     try:
-        with av.open(written, "w", format=container_format, metadata_errors=KEEP_BYTES) as trial:
+        with av.open(written, "w", format=container_format) as trial:
             added = add_copy(trial, stream)
             trial.start_encoding()
             if stream.type in ("audio", "data"):  # some headers are taken that no packet, or no end, may follow
@@ -330,7 +330,7 @@ def is_readable(written: io.BytesIO, stream: Stream) -> bool:
     if not codec_name(stream):
         return False
     written.seek(0)
-    with av.open(written, metadata_errors=KEEP_BYTES) as container:
+    with av.open(written) as container:
         return [(copy.type, codec_name(copy)) for copy in container.streams] == [(stream.type, codec_name(stream))]
 
 
@@ -352,7 +352,7 @@ def add_copy(output: OutputContainer, stream: Stream) -> Stream:
     if isinstance(added, VideoStream):
         name_for_apple(added, output)
     elif codec_name(stream) == "dvdsub":
-        added.codec_context.extradata = with_canvas(stream)
+        get_context(added).extradata = with_canvas(stream)
     return added
 
 
@@ -365,12 +365,12 @@ def add_attachment(output: OutputContainer, name: str, mimetype: str, data: byte
 
 def with_canvas(stream: Stream) -> bytes:
     """Return the header of DVD subtitles with the size they are drawn for; players would assume the upscaled one."""
-    header = (stream.codec_context.extradata or b"").rstrip(b"\0")
+    header = (get_context(stream).extradata or b"").rstrip(b"\0")
     if re.search(rb"^size:", header, re.MULTILINE):
         return header
     assert isinstance(stream.container, InputContainer)
     video = video_stream(stream.container, Path())
-    return f"size: {video.width}x{video.height}\n".encode() + header
+    return f"size: {video.codec_context.width}x{video.codec_context.height}\n".encode() + header
 
 
 def name_for_apple(stream: VideoStream, output: OutputContainer) -> None:

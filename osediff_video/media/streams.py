@@ -15,6 +15,7 @@ from av.stream import Stream
 from av.subtitles.stream import SubtitleStream
 from av.video.stream import VideoStream
 
+from osediff_video.media.accessors import get_stream, read_rational
 from osediff_video.media.audio import AudioTranscoder
 from osediff_video.media.audio_changes import Excerpt, ParameterWatch
 from osediff_video.media.chapters import carried_chapters
@@ -121,7 +122,8 @@ class OtherStreams:
             for key in [key for key in held if key.lower() == "timecode"]:
                 timecode = held.pop(key)
                 if self.cut.start_s is None:  # else it is of another first frame
-                    held["timecode"] = timecode_at(timecode, frame_rate(original), stream.codec_context.framerate)
+                    new_rate = read_rational(stream.codec_context.framerate)
+                    held["timecode"] = timecode_at(timecode, frame_rate(original), new_rate)
         stream.metadata.update(tags)
         stream.disposition = original.disposition
         self.filled.add(stream.index)
@@ -132,15 +134,16 @@ class OtherStreams:
         with suppress(UnreadableError):  # the reader of the video tells of it
             for packet in self.read(self.container, streams) if streams else ():
                 if packet.size:  # the demuxer ends with an empty packet for each stream: a signal to decoders
-                    if packet.stream.index in self.timelines:
-                        self.timelines[packet.stream.index].adjust(packet)
-                    time_s = None if packet.dts is None else packet.dts * Fraction(packet.time_base)
+                    stream = get_stream(packet)
+                    if stream.index in self.timelines:
+                        self.timelines[stream.index].adjust(packet)
+                    time_s = None if packet.dts is None else packet.dts * packet.time_base
                     is_after_cut = time_s is not None and time_s >= (self.cut.end_s or math.inf)
-                    if packet.stream.index in self.watches and not is_after_cut:
-                        self.watches[packet.stream.index].see(packet)
-                    remuxer = self.remuxers[packet.stream.index]
+                    if stream.index in self.watches and not is_after_cut:
+                        self.watches[stream.index].see(packet)
+                    remuxer = self.remuxers[stream.index]
                     # images are predicted from others, which must stay
-                    shown = [packet] if packet.stream.type == "video" else edits[packet.stream.index].kept(packet)
+                    shown = [packet] if stream.type == "video" else edits[stream.index].kept(packet)
                     for one in shown:
                         yield from remuxer.convert(one)
                     if time_s is not None:
@@ -156,7 +159,7 @@ class OtherStreams:
             self.waiting = None
             if packet is None:
                 return
-            if time is not None and packet.dts is not None and packet.dts * Fraction(packet.time_base) > time:
+            if time is not None and packet.dts is not None and packet.dts * packet.time_base > time:
                 self.waiting = packet
                 return
             self.put_in_order(packet)
@@ -166,13 +169,14 @@ class OtherStreams:
                 self.lost += 1
             else:
                 if is_content(packet):
-                    self.filled.add(packet.stream.index)
-                if digest := self.digests.get(packet.stream.index):
+                    self.filled.add(get_stream(packet).index)
+                if digest := self.digests.get(get_stream(packet).index):
                     digest.update(packet)
 
     def put_in_order(self, packet: Packet) -> None:
         """Move a packet forward where a damaged source goes back in time: decoding times of a stream must grow."""
-        index, last = packet.stream.index, self.last_dts.get(packet.stream.index)
+        index = get_stream(packet).index
+        last = self.last_dts.get(index)
         if packet.dts is None:
             return
         if last is not None and packet.dts < last:

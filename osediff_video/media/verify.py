@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
 
+from osediff_video.media.accessors import get_stream
 from osediff_video.media.audio_offset import audio_offset, audio_stream, part_offset
 from osediff_video.media.container import open_container, readable_packets, ticks, video_stream
 from osediff_video.media.cut import WHOLE, Cut
@@ -90,12 +91,13 @@ def verify(
         digests = {index: PayloadDigest(container.streams[index]) for index in compared}
         found, filled = [], set()
         for packet in container.demux([s for s in container.streams if s is stream or s.index in digests]):
-            if packet.size and packet.stream is stream and packet.pts is not None:
+            index = get_stream(packet).index
+            if packet.size and index == stream.index and packet.pts is not None:
                 found.append(packet.pts * base)
-            if packet.size and packet.stream.index in digests:
-                digests[packet.stream.index].update(packet)
+            if packet.size and index in digests:
+                digests[index].update(packet)
             if is_content(packet):
-                filled.add(packet.stream.index)
+                filled.add(index)
         found.sort()
         names = numbered(container.streams, filled & digests.keys())
         held = {name: digests[index].hexdigest() for index, name in names.items()}
@@ -141,7 +143,7 @@ def copied_audio(path: Path, index: int | None) -> Fraction | None:
         stream = audio_stream(container, index)
         for packet in () if stream is None else readable_packets(container, [stream]):
             for first in edits.kept(packet) if packet.size and packet.pts is not None else ():
-                return None if first.pts is None else first.pts * Fraction(first.time_base)
+                return None if first.pts is None else first.pts * first.time_base
     return None
 
 

@@ -239,7 +239,7 @@ def test_deep_video_and_dvd_audio_become_what_any_player_decodes(family):
     (item,) = restore(family, model="none").items
     with av.open(item.target) as container:
         assert [stream.codec_context.name for stream in container.streams] == ["h264", "aac"]
-        assert container.streams.video[0].pix_fmt == "yuv420p"
+        assert container.streams.video[0].codec_context.pix_fmt == "yuv420p"
     assert Path("Family_restored/a.en.srt").is_file()
     (item,) = restore(family, "strict", model="none", settings={"strict": True, "pix_fmt": "yuv422p10le"}).items
     assert item.state == "done", item.summary

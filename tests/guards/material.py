@@ -93,7 +93,10 @@ def coded(frames, crf):
         stream = container.add_stream(
             "libx264", rate=25, options={"crf": str(crf), "preset": "veryfast", "threads": "1", **PORTABLE}
         )
-        stream.height, stream.width, stream.pix_fmt = *frames[0].shape[:2], "yuv420p"
+        stream.codec_context.height, stream.codec_context.width, stream.codec_context.pix_fmt = (
+            *frames[0].shape[:2],
+            "yuv420p",
+        )
         for frame in frames:
             container.mux(stream.encode(av.VideoFrame.from_ndarray(frame, "rgb24")))
         container.mux(stream.encode(None))

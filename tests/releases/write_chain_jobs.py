@@ -39,7 +39,10 @@ def write_source(path: Path) -> None:
     walls = [cv2.resize(rng.integers(40, 200, (8, 16, 3), np.uint8), (192, 108)) for _ in range(2)]
     with av.open(str(path), "w") as container:
         stream = container.add_stream("libx264", rate=6, options={"crf": "22"})
-        stream.width, stream.height, stream.pix_fmt, stream.time_base = 64, 48, "yuv420p", Fraction(1, 6)
+        stream.codec_context.width = 64
+        stream.codec_context.height = 48
+        stream.codec_context.pix_fmt = "yuv420p"
+        stream.time_base = Fraction(1, 6)
         for number in range(FRAMES):
             image = walls[number >= CUT][:48, number : number + 64] + rng.normal(0, 10, (48, 64, 1))
             frame = av.VideoFrame.from_ndarray(image.clip(0, 255).astype(np.uint8), format="rgb24")

@@ -36,7 +36,10 @@ def write_source(path: Path, pix_fmt: str, aspect: Fraction, width: int) -> None
     """Encode a bar that moves over grey."""
     with av.open(str(path), "w") as container:
         stream = container.add_stream("libx264", rate=6, options={"crf": "30"})
-        stream.width, stream.height, stream.pix_fmt, stream.time_base = width, 24, pix_fmt, Fraction(1, 6)
+        stream.codec_context.width = width
+        stream.codec_context.height = 24
+        stream.codec_context.pix_fmt = pix_fmt
+        stream.time_base = Fraction(1, 6)
         stream.codec_context.sample_aspect_ratio = aspect
         for number in range(30):
             image = np.full((24, width, 3), 90, np.uint8)

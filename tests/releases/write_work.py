@@ -21,7 +21,10 @@ def write_video(path: Path) -> None:
     """Encode a bar that walks over grey."""
     with av.open(str(path), "w") as container:
         stream = container.add_stream("libx264", rate=6, options={"crf": "30"})
-        stream.width, stream.height, stream.pix_fmt, stream.time_base = 32, 24, "yuv420p", Fraction(1, 6)
+        stream.codec_context.width = 32
+        stream.codec_context.height = 24
+        stream.codec_context.pix_fmt = "yuv420p"
+        stream.time_base = Fraction(1, 6)
         for number in range(60):
             image = np.full((24, 32, 3), 90, np.uint8)
             image[:, number % 28 : number % 28 + 4] = (230, 200, 40)

@@ -44,8 +44,8 @@ def encode_part(part, start_s):
     options = {f"mpegts_{name}": str(value) for name, value in options.items()}
     with av.open(written, "w", format="mpegts", container_options=options) as output:
         video = output.add_stream(part.codec, rate=RATE)
-        video.height, video.width = part.size
-        video.gop_size = 10
+        video.codec_context.height, video.codec_context.width = part.size
+        video.codec_context.gop_size = 10
         audios = [output.add_stream(tone.codec, rate=tone.rate, layout=tone.layout) for tone in part.tones]
         for stream, tone in zip(audios, part.tones, strict=True):
             stream.metadata.update({"language": tone.language} if tone.language else {})
@@ -99,7 +99,7 @@ def hear(path, *times_s, track=0):
         video = container.streams.video
         zero_s = float(video[0].start_time * video[0].time_base) if video else 0
         stream = container.streams.audio[track]
-        rate = stream.sample_rate
+        rate = stream.codec_context.sample_rate
         samples = np.zeros(round((max(times_s) + 2) * rate), np.float32)
         for frame in container.decode(stream):
             mono = av.AudioResampler("flt", "mono", frame.sample_rate).resample(frame)[0].to_ndarray()[0]

@@ -32,7 +32,7 @@ class OldVideoFromFile:
             self.file.seek(0)
         with av.open(self.file) as container:
             stream = container.streams.video[0]
-            return self.crop or (stream.width, stream.height)
+            return self.crop or (stream.codec_context.width, stream.codec_context.height)
 
     def save_to(self, path):
         shutil.copy(self.file, path)

@@ -43,7 +43,9 @@ def write_packets(target: Path, packets: list[bytes], header: bytes, codec: str 
     """Write packets at 25 a second, in the order of decoding; the first alone is a key frame."""
     with av.open(str(target), "w") as output:
         stream = output.add_stream(codec, rate=25)
-        stream.width, stream.height, stream.pix_fmt = WIDTH, HEIGHT, "yuv420p"
+        stream.codec_context.width = WIDTH
+        stream.codec_context.height = HEIGHT
+        stream.codec_context.pix_fmt = "yuv420p"
         stream.codec_context.time_base = TICK
         output.start_encoding()
         for number, data in enumerate(packets):
@@ -117,19 +119,21 @@ def edited(target: Path, *parts: tuple[float, float], **options: object) -> Path
     return target
 
 
-def edit_atom(data: bytes, parts: tuple[tuple[float, float], ...], scale: int = 0) -> bytes:
+def edit_atom(data: bytes, parts: tuple[tuple[float, float], ...], scale: int = 0, movie_scale: int = 0) -> bytes:
     """Return atoms of MP4 with another edit list in each track."""
     written = b""
     while data:
         size, kind = struct.unpack(">I4s", data[:8])
         body, data = data[8:size], data[size:]
+        if kind == b"mvhd":
+            movie_scale = struct.unpack(">I", body[12:16])[0]
         if kind == b"trak":
             scale = struct.unpack(">I", body[body.index(b"mdhd") + 16 :][:4])[0]
         if kind in (b"moov", b"trak", b"edts"):
-            body = edit_atom(body, parts, scale)
+            body = edit_atom(body, parts, scale, movie_scale)
         if kind == b"elst":
             begin = struct.unpack(">i", body[12:16])[0]  # where the encoder's delay ends
-            entries = [(round(length * 1000), begin + round(start * scale), 1 << 16) for start, length in parts]
+            entries = [(round(length * movie_scale), begin + round(start * scale), 1 << 16) for start, length in parts]
             body = struct.pack(">II", 0, len(parts)) + b"".join(struct.pack(">IiI", *entry) for entry in entries)
         written += struct.pack(">I4s", len(body) + 8, kind) + body
     return written

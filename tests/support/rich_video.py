@@ -26,7 +26,9 @@ def write_rich(path: Path, frames: int = 50) -> Path:
     """Matroska: H.264, two AAC tracks, SRT, ASS, three chapters, a font and a cover; 25 frames a second."""
     with av.open(str(path), "w") as output:
         video = output.add_stream("libx264", rate=25, options={"bf": "2"})
-        video.width, video.height, video.pix_fmt = 64, 48, "yuv420p"
+        video.codec_context.width = 64
+        video.codec_context.height = 48
+        video.codec_context.pix_fmt = "yuv420p"
         video.codec_context.time_base = MILLISECOND
         video.metadata["title"] = "The image"
         sounds = [output.add_stream("aac", rate=48000, layout=layout) for layout in ("mono", "stereo")]

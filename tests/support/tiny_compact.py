@@ -56,7 +56,9 @@ def write_clip(path, frames, pix_fmt="yuv420p", codec="ffv1", rate=6, options=No
     frames = [av.VideoFrame.from_ndarray(f, "rgb24") if isinstance(f, np.ndarray) else f for f in frames]
     with av.open(str(path), "w") as container:
         stream = container.add_stream(codec, rate, options=options or {})
-        stream.width, stream.height, stream.pix_fmt = frames[0].width, frames[0].height, pix_fmt
+        stream.codec_context.width = frames[0].width
+        stream.codec_context.height = frames[0].height
+        stream.codec_context.pix_fmt = pix_fmt
         for frame in (*frames, None):
             container.mux(stream.encode(frame))
     return path

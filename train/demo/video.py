@@ -95,7 +95,7 @@ def write_video(clips: list[Frames], path: Path) -> None:
     frames = np.concatenate(clips, axis=2)
     with replacing(path) as part, av.open(str(part), "w") as container:
         stream = container.add_stream("libx264", FPS, options={"crf": "10"})
-        stream.height, stream.width = frames.shape[1:3]
+        stream.codec_context.height, stream.codec_context.width = frames.shape[1:3]
         for frame in frames:
             container.mux(stream.encode(av.VideoFrame.from_ndarray(frame, "rgb24")))
         container.mux(stream.encode())

@@ -46,8 +46,9 @@ def decode_frames(video: Path, cache: Path) -> Array:
         try:
             with av.open(str(video)) as container:
                 stream = container.streams.video[0]
-                stream.codec_context.thread_count, scale = 1, SHORT_SIDE / min(stream.width, stream.height)
-                width, height = round(stream.width * scale), round(stream.height * scale)
+                stream.codec_context.thread_count = 1
+                scale = SHORT_SIDE / min(stream.codec_context.width, stream.codec_context.height)
+                width, height = round(stream.codec_context.width * scale), round(stream.codec_context.height * scale)
                 frames = [
                     cv2.merge(list(frame.to_ndarray(width=width, height=height, format="yuv444p")))
                     for frame in islice(container.decode(stream), FRAMES)

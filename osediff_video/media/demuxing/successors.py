@@ -10,6 +10,7 @@ from av.stream import Stream
 from av.video.codeccontext import VideoCodecContext
 from av.video.frame import VideoFrame
 
+from osediff_video.media.accessors import get_context, get_stream
 from osediff_video.media.demuxing.programme_view import ProgrammeView
 
 NEAR_SWITCH_BYTES = 1 << 20
@@ -20,8 +21,8 @@ ReadWindow = Callable[[int, range], Iterable[Packet]]
 
 def get_decoder(packet: Packet) -> CodecContext:
     """Return the decoder for a packet, which is not its stream's once the codec has changed."""
-    stream = packet.opaque if isinstance(packet.opaque, Stream) else packet.stream
-    return stream.codec_context
+    stream = packet.opaque if isinstance(packet.opaque, Stream) else get_stream(packet)
+    return get_context(stream)
 
 
 def decode_video(packet: Packet) -> list[VideoFrame]:
@@ -48,7 +49,7 @@ def join_successors(
     """
     readings: dict[int, Reading] = {}
     for packet in packets:
-        own = packet.stream
+        own = get_stream(packet)
         if (leader := leaders.get(own.index)) is None:
             yield packet
             continue

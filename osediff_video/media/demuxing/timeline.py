@@ -10,6 +10,7 @@ from av.packet import Packet
 from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 
+from osediff_video.media.accessors import read_rational
 from osediff_video.types import Jump
 
 DECODING_TIMES_ONLY = ("avi", "asf")
@@ -42,7 +43,7 @@ FORWARD_S = Fraction(10)
 
 def frame_rate(stream: VideoStream) -> Fraction:
     """Return the average rate; FFmpeg's guess where the average is above it, and so that of the clock's ticks."""
-    average, guess = (Fraction(rate or 0) for rate in (stream.average_rate, stream.base_rate))
+    average, guess = (read_rational(rate) for rate in (stream.average_rate, stream.base_rate))
     return average if average and not 0 < guess < average else guess or FALLBACK_RATE
 
 
@@ -175,7 +176,7 @@ class Timeline:
         stamp = packet.pts if is_guessed or packet.dts is None else packet.dts
         if stamp is None or not packet.time_base:
             return
-        base = Fraction(packet.time_base)
+        base = read_rational(packet.time_base)
         time_s = stamp * base
         # times of presentation may well fall, but not at a key frame; so may those that an edit list leaves out
         if is_guessed and not packet.is_keyframe:
@@ -210,7 +211,7 @@ class Timeline:
     def hear(self, packet: Packet) -> None:
         """Note a packet of audio: where it plays on through a gap in the video, the picture only stands still."""
         if packet.pts is not None and packet.time_base:
-            time_s = packet.pts * Fraction(packet.time_base)
+            time_s = packet.pts * packet.time_base
             begin_s, end_s = self.audio_s or (time_s, time_s)
             self.audio_s = (begin_s if abs(time_s - end_s) < FORWARD_S else time_s), time_s
 

@@ -7,6 +7,7 @@ from av.audio.codeccontext import AudioCodecContext
 from av.audio.frame import AudioFrame
 from av.packet import Packet
 
+from osediff_video.media.accessors import get_stream
 from osediff_video.media.demuxing.successors import get_decoder
 
 
@@ -43,12 +44,12 @@ class AudioDecoder:
 
     def has_wrong_time(self, packet: Packet) -> bool:
         """Return whether FFmpeg may have counted on from the last timestamp in the file at another sample rate."""
-        return len(self.rates) > 1 and packet.pos is None and packet.stream.container.format.name == "mpegts"
+        return len(self.rates) > 1 and packet.pos is None and get_stream(packet).container.format.name == "mpegts"
 
     def stamp(self, frame: AudioFrame, is_stated: bool) -> None:
         time_s = self.end_s  # the last frame of some decoders has no time
         if frame.pts is not None and frame.time_base and (is_stated or time_s is None):
-            time_s = frame.pts * Fraction(frame.time_base)
+            time_s = frame.pts * frame.time_base
         if time_s is not None:
             frame.pts = round(time_s * frame.sample_rate)
             frame.time_base = Fraction(1, frame.sample_rate)

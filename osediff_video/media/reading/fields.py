@@ -198,7 +198,7 @@ def stretches(info: VideoInfo) -> Iterator[list[VideoFrame]]:
     """Yield consecutive frames from several places. Raises MediaError."""
     with open_container(info.path) as container:
         stream = video_stream(container, info.path)
-        stream.thread_type = "AUTO"  # the job waits for this
+        stream.codec_context.thread_type = "AUTO"  # the job waits for this
         if info.duration_s is None or info.duration_s < SEEK_S:
             frames = decode_frames(container, stream, info)
             for _ in PLACES:

@@ -7,6 +7,7 @@ from fractions import Fraction
 
 from av.packet import Packet
 
+from osediff_video.media.accessors import get_stream
 from osediff_video.media.container import (
     UnreadableError,
     list_tracks,
@@ -73,7 +74,7 @@ def read_packet_times(info: VideoInfo, end_s: float = math.inf) -> PacketTimes:
         )  # it tells a still from a jump
         beyond = 0
         for packet in readable_packets(container, [stream, *audio]):
-            if packet.stream.type == "audio":
+            if get_stream(packet).type == "audio":
                 timeline.hear(packet)
             elif packet.is_discard:
                 timeline.adjust(packet)

@@ -17,6 +17,7 @@ from av.video.stream import VideoStream
 
 from image_core.errors import MediaError
 from image_core.storage.reading import suppress_damage
+from osediff_video.media.accessors import get_stream, read_rational
 from osediff_video.media.container import (
     UnreadableError,
     list_tracks,
@@ -229,7 +230,7 @@ class VideoSource:
                 break
             except av.FFmpegError as error:
                 raise MediaError(f"{self.info.path}: decoding failed ({reason(error)})") from error
-            self.aspects.see(packet, decoder.sample_aspect_ratio)
+            self.aspects.see(packet, read_rational(decoder.sample_aspect_ratio))
             for frame in frames:
                 if frame.is_corrupt:
                     self.faults.concealed += 1
@@ -288,7 +289,7 @@ class VideoSource:
             for packet in readable_packets(container, list_tracks(container)):
                 self.last_sign = time.monotonic()
                 holes.see_packet(packet)
-                if packet.stream.index == stream.index:  # a flushing packet has no stream_index of its own
+                if get_stream(packet).index == stream.index:  # a flushing packet has no stream_index of its own
                     refine(packet, finer)
                     before = len(timeline.jumps)
                     by_s = timeline.by_s
@@ -302,7 +303,7 @@ class VideoSource:
                     end.see_video(packet)
                     yield packet
                 else:
-                    if packet.stream.type == "audio":
+                    if get_stream(packet).type == "audio":
                         timeline.hear(packet)
                     end.see_other(packet)
             shortfall = end.shortfall(bool(self.jumps), holes.end_byte, holes.ends_damaged)

@@ -19,7 +19,7 @@ from image_core.errors import MediaError, OutputError
 from osediff_video.files.suffixes import CONTAINERS
 from osediff_video.images.record import with_sentence
 from osediff_video.media.audio_changes import Excerpt
-from osediff_video.media.container import KEEP_BYTES, ffmpeg_name, open_container, reason
+from osediff_video.media.container import ffmpeg_name, open_container, reason
 from osediff_video.media.cut import WHOLE, Cut
 from osediff_video.media.demuxing.timeline import LONGEST_REORDERING
 from osediff_video.media.file_metadata import MOVIES, read_file_metadata
@@ -171,7 +171,7 @@ def display_aspect(video: VideoStream, assembly: Assembly) -> Fraction | None:
     """Return the display aspect ratio that Matroska has to state; None for square pixels."""
     if assembly.view_aspect or assembly.sample_aspect_ratio == 1:
         return assembly.view_aspect
-    return assembly.sample_aspect_ratio * video.width / video.height
+    return assembly.sample_aspect_ratio * video.codec_context.width / video.codec_context.height
 
 
 def add_file_metadata(
@@ -187,7 +187,7 @@ def add_file_metadata(
     boxes = read_file_metadata(assembly.source, others.container.format.name)
     if boxes.xmp:
         xmp = boxes.xmp if assembly.display_matrix else set_orientation(boxes.xmp, 1)
-        boxes.xmp = resize_xmp(xmp, (video.width, video.height), assembly.factors)
+        boxes.xmp = resize_xmp(xmp, (video.codec_context.width, video.codec_context.height), assembly.factors)
     if assembly.projection:
         boxes.of_samples = pack_for_movie(resize_projection(assembly.projection, assembly.factors[0]))
     return boxes if reserve_boxes(output, boxes) else None
@@ -221,10 +221,10 @@ def open_output(
         options["video_track_timescale"] = str(scale)
         if isinstance(file, Path):
             options["movflags"] = "+faststart"
-        if (movie := math.lcm(1000, scale)) <= LARGEST_TIMESCALE:
-            options["movie_timescale"] = str(movie)
+        movie = math.lcm(1000, scale)
+        options["movie_timescale"] = str(movie if movie <= LARGEST_TIMESCALE else 1000)
     name = ffmpeg_name(file) if isinstance(file, Path) else file
-    return av.open(name, "w", format=container_format, container_options=options, metadata_errors=KEEP_BYTES)
+    return av.open(name, "w", format=container_format, container_options=options)
 
 
 def add_video_copy(output: OutputContainer, template: VideoStream, assembly: Assembly) -> VideoStream:

@@ -2,6 +2,7 @@
 
 import os
 import re
+import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
@@ -12,6 +13,7 @@ import av
 from av.codec.codec import UnknownCodecError
 from av.codec.context import Flags
 from av.container import OutputContainer
+from av.error import UnusedOptionWarning
 from av.packet import Packet
 from av.video.stream import VideoStream
 
@@ -270,7 +272,8 @@ def add_video(container: OutputContainer, plan: EncoderPlan) -> VideoStream:
     context.colorspace, context.color_range = plan.color.matrix, 2 if plan.color.full_range else 1
     context.color_primaries, context.color_trc = plan.color.primaries, plan.color.transfer
     os.environ.setdefault("SVT_LOG", "1")  # SVT-AV1 greets on standard error otherwise
-    with keeping_priority(), naming_memory(plan):
+    unwarned = warnings.catch_warnings(action="ignore", category=UnusedOptionWarning)  # `try_encoder` reports them
+    with keeping_priority(), naming_memory(plan), unwarned:
         context.open()
     return stream
 

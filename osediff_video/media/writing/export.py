@@ -46,7 +46,9 @@ def export_gif(
         palettes = list(find_palettes(folder, segments, plan, progress))
         with av.open(ffmpeg_name(target), "w", format="gif", container_options=options) as output:
             stream = output.add_stream("gif", rate=plan.rate)
-            stream.width, stream.height, stream.pix_fmt = plan.width, plan.height, "pal8"
+            stream.codec_context.width = plan.width
+            stream.codec_context.height = plan.height
+            stream.codec_context.pix_fmt = "pal8"
             stream.codec_context.time_base = HUNDREDTH
             times = list[int]()
             frames = stored_frames(folder, segments)

@@ -80,8 +80,8 @@ def stored_frames(
     for segment in segments:
         with open_container(segment.file(folder)) as container:
             stream = container.streams.video[0]
-            stream.thread_type = "AUTO"
-            stream.thread_count = threads
+            stream.codec_context.thread_type = "AUTO"
+            stream.codec_context.thread_count = threads
             try:
                 yield from zip(container.decode(stream), sorted(segment.order), strict=True)
             except ValueError as error:  # Matroska skips what it cannot read

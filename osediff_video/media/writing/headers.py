@@ -69,7 +69,7 @@ def checksums(stream: VideoStream, packets: Iterable[Packet]) -> list[int] | Non
     decoder = VideoCodecContext.create(stream.codec_context.name, "r")
     assert isinstance(decoder, VideoCodecContext)
     decoder.extradata, decoder.thread_count = stream.codec_context.extradata, 1
-    decoder.width, decoder.height = stream.width, stream.height
+    decoder.width, decoder.height = stream.codec_context.width, stream.codec_context.height
     try:
         frames = [frame for packet in (*packets, None) for frame in decoder.decode(packet)]
     except av.FFmpegError:

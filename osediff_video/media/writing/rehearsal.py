@@ -14,7 +14,8 @@ from av.stream import Stream
 from av.video.stream import VideoStream
 
 from image_core.errors import OutputError
-from osediff_video.media.container import KEEP_BYTES, open_container, readable_packets
+from osediff_video.media.accessors import get_stream
+from osediff_video.media.container import open_container, readable_packets
 from osediff_video.media.cut import Cut
 from osediff_video.media.payload import is_content, numbered
 from osediff_video.media.stream_plan import UNDECODABLE, StreamPlan, accepts
@@ -50,8 +51,8 @@ def rehearse(source: Path, streams: list[StreamPlan], container_format: str, inf
                 places = {index: names.get(remuxer.stream.index) for index, remuxer in others.remuxers.items()}
                 made = set(names.values())
         written.seek(0)
-        with av.open(written, "r", format=container_format, metadata_errors=KEEP_BYTES) as result:
-            filled = {packet.stream.index for packet in result.demux() if is_content(packet)}
+        with av.open(written, "r", format=container_format) as result:
+            filled = {get_stream(packet).index for packet in result.demux() if is_content(packet)}
             held = set(numbered(result.streams, filled).values())
     except (av.FFmpegError, ValueError, OSError) as error:
         raise OutputError(
@@ -88,7 +89,7 @@ class Sample:
             partial = {stream.index for stream in streams if share and stream.type == "audio"}
             # packets of the video count too: lines of text may be far apart
             for packet in itertools.islice(readable_packets(container, list(container.streams)), PACKETS):
-                index, time = packet.stream.index, packet.dts if packet.dts is not None else packet.pts or 0
+                index, time = get_stream(packet).index, packet.dts if packet.dts is not None else packet.pts or 0
                 if index in partial:
                     partial.remove(index)
                 elif packet.size and index in wanted and time > self.last_dts.get(index, time - 1):
@@ -108,7 +109,7 @@ def add_stand_in(output: OutputContainer, info: VideoInfo) -> VideoStream:
     """Add a stream with the clock of the video that is to be upscaled."""
     stream = output.add_stream("libvpx-vp9" if output.format.name == "webm" else "libx264", rate=info.frame_rate)
     assert isinstance(stream, VideoStream)
-    stream.width = stream.height = SIDE
+    stream.codec_context.width = stream.codec_context.height = SIDE
     stream.codec_context.time_base = info.time_base
     return stream
 

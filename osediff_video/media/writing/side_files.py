@@ -18,7 +18,7 @@ from image_core.errors import OutputError
 from image_core.storage.files import replacing
 from osediff_video.files.privacy import make_private
 from osediff_video.files.suffixes import is_media
-from osediff_video.media.container import KEEP_BYTES, ffmpeg_name, open_container, reason
+from osediff_video.media.container import ffmpeg_name, open_container, reason
 from osediff_video.media.cut import Cut
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.slow_motion import plan_slowed
@@ -87,7 +87,7 @@ def collect_streams(source: Path, plans: list[StreamPlan], cut: Cut, jumps: Sequ
 
 
 def split_off(collected: Path, index: int, content: str) -> SideFile:
-    with av.open(ffmpeg_name(collected), metadata_errors=KEEP_BYTES) as container:
+    with av.open(ffmpeg_name(collected)) as container:
         stream = container.streams[index]
         muxer, suffix = FORMATS.get(codec_name(stream), ("matroska", ".mka" if stream.type == "audio" else ".mks"))
         path = collected.with_name(f"{index}{suffix}")
@@ -124,7 +124,7 @@ def extract_captions(source: VideoSource, cut: Cut, folder: Path) -> list[SideFi
 def open_output(path: Path, muxer: str) -> OutputContainer:
     """Open a file whose bytes follow from its content alone, so that a repeat recognises it."""
     options = {"fflags": "+bitexact"}
-    return av.open(ffmpeg_name(path), "w", format=muxer, container_options=options, metadata_errors=KEEP_BYTES)
+    return av.open(ffmpeg_name(path), "w", format=muxer, container_options=options)
 
 
 def place_side_files(files: Sequence[SideFile], source: Path, target: Path, is_private: bool) -> list[str]:

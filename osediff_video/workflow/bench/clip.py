@@ -28,8 +28,10 @@ def write_clip(target: Path, frames: int = FRAMES, height: int = HEIGHT, width: 
     """Write the clip of `picture`, encoded as videos are."""
     with av.open(str(target), "w") as writer:
         stream = writer.add_stream("libx264", rate=Fraction(24))
-        stream.options = {"crf": "20"}
-        stream.height, stream.width, stream.pix_fmt = height, width, "yuv420p"
+        stream.codec_context.options = {"crf": "20"}
+        stream.codec_context.height = height
+        stream.codec_context.width = width
+        stream.codec_context.pix_fmt = "yuv420p"
         for number in range(frames):
             writer.mux(stream.encode(av.VideoFrame.from_ndarray(picture(number, height, width), "rgb24")))
         writer.mux(stream.encode())

@@ -39,9 +39,10 @@ def loop(source: Path, target: Path, enlarge: Enlarge, size: tuple[int, int] | N
             large = enlarge(cast(ImageArray, frame.to_ndarray(format="rgb24")))
             if stream is None:
                 stream = writer.add_stream("libx264", rate=video.average_rate)
-                stream.options = {"crf": str(CRF), "preset": PRESET}
-                stream.height, stream.width, stream.pix_fmt = *(size or large.shape[:2]), "yuv420p"
-                stream.codec_context.time_base = video.time_base  # type: ignore[assignment]
+                stream.codec_context.options = {"crf": str(CRF), "preset": PRESET}
+                stream.codec_context.height, stream.codec_context.width = size or large.shape[:2]
+                stream.codec_context.pix_fmt = "yuv420p"
+                stream.codec_context.time_base = video.time_base
                 sys.stdout.write(f"{FIRST_FRAME}\n")
                 sys.stdout.flush()
             result = av.VideoFrame.from_ndarray(large, "rgb24")

@@ -92,4 +92,4 @@ def content(path: Path) -> tuple[int, float]:
     with av.open(str(path)) as reader:
         stream = reader.streams.video[0]
         frames = sum(1 for packet in reader.demux(stream) if packet.size)
-        return frames, frames * stream.height * stream.width / 1e6
+        return frames, frames * stream.codec_context.height * stream.codec_context.width / 1e6

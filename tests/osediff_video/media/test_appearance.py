@@ -81,7 +81,7 @@ def write_planes(path, y, u, v):
     planes = [np.tile(np.repeat(np.uint8(values), 16 // n), (48 // n, 1)) for values, n in ((y, 1), (u, 2), (v, 2))]
     with av.open(str(path), "w") as container:
         stream = container.add_stream("ffv1", rate=25)
-        stream.height, stream.width = planes[0].shape
+        stream.codec_context.height, stream.codec_context.width = planes[0].shape
         stream.codec_context.colorspace = stream.codec_context.color_range = 1
         container.mux(stream.encode(Repacker().frame(Planes(*planes, 8, TAGGED), "yuv420p")) + stream.encode(None))
     return path

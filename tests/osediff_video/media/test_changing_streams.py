@@ -90,7 +90,7 @@ def test_a_track_that_begins_late_is_kept(silent_s, restarts, tmp_path):
     result = run(write_broadcast(tmp_path / "tv.ts", *parts, restarts=restarts), "out.mkv")
     assert hear(result.target, silent_s - 1, silent_s + 1, track=1) == [0, 1320]
     with av.open(str(result.target)) as container:
-        assert (container.streams.audio[1].channels, container.streams.audio[1].language) == (6, "deu")
+        assert (container.streams.audio[1].codec_context.channels, container.streams.audio[1].language) == (6, "deu")
 
 
 @pytest.mark.integration
@@ -101,7 +101,7 @@ def test_languages_keep_their_tracks_and_more_channels_are_not_mixed_down(tmp_pa
     result = run(source, "out.mkv")
     assert [hear(result.target, 0.5, 1.5, track=track) for track in (0, 1)] == [[880, 880], [1320, 1320]]
     with av.open(str(result.target)) as container:
-        assert [stream.channels for stream in container.streams.audio] == [6, 2]
+        assert [stream.codec_context.channels for stream in container.streams.audio] == [6, 2]
 
 
 @pytest.mark.integration

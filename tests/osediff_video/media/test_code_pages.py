@@ -38,7 +38,7 @@ def pack_line(codec, number, text):
 def write_source(path, words, codec="srt", language="rus"):
     """Write two seconds with a subtitle stream for each word, and with the first word in every kind of tag."""
     tag = as_tag(words[0])
-    with av.open(str(path), "w", metadata_errors="surrogateescape") as output:
+    with av.open(str(path), "w") as output:
         video = output.add_stream("libx264", rate=25, width=64, height=48)
         video.codec_context.time_base = MILLISECOND
         video.metadata["title"] = tag
@@ -77,7 +77,7 @@ def format_srt(word):
 
 
 def open_result(path):
-    return av.open(str(path), metadata_errors="surrogateescape")
+    return av.open(str(path))
 
 
 def read_subtitle_files(folder):

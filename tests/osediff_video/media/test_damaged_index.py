@@ -21,7 +21,7 @@ def intact(request, tmp_path_factory):
 def count_by_name(path):
     """Return how many frames FFmpeg decodes when it opens the file itself."""
     count = 0
-    with suppress(av.FFmpegError, IndexError), av.open(str(path), metadata_errors="ignore") as container:
+    with suppress(av.FFmpegError, IndexError), av.open(str(path)) as container:
         stream = container.streams.video[0]
         with suppress(av.FFmpegError):
             for packet in container.demux(stream):

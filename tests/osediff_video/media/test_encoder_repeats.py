@@ -21,7 +21,9 @@ wide = cv2.GaussianBlur(rng.uniform(0, 255, (480, 640, 3)), (0, 0), 3) * 6 - 640
 wide += cv2.resize(rng.uniform(0, 255, (6, 8, 3)), (640, 480))
 with av.open(io.BytesIO(), "w", format="matroska") as container:
     stream = container.add_stream(codec, rate=25, options=options)
-    stream.width, stream.height, stream.pix_fmt, packets = 528, 432, "yuv420p", []
+    stream.codec_context.width, stream.codec_context.height = 528, 432
+    stream.codec_context.pix_fmt = "yuv420p"
+    packets = []
     for number in range(10):
         part = wide[number : number + 432, 3 * number : 3 * number + 528]
         image = np.clip(part + rng.normal(0, 4, part.shape), 0, 255).astype(np.uint8)

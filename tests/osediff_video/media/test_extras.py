@@ -42,7 +42,9 @@ def write_captioned(path, codec="libx264", kind="h264", start=0):
     """A video whose frames from `start` on have captions of their own."""
     with av.open(str(path), "w") as container:
         stream = container.add_stream(codec, rate=25, options={"preset": "veryfast"})
-        stream.width, stream.height, stream.pix_fmt = 64, 48, "yuv420p"
+        stream.codec_context.width = 64
+        stream.codec_context.height = 48
+        stream.codec_context.pix_fmt = "yuv420p"
         packets = []
         for number in range(COUNT):
             frame = av.VideoFrame.from_ndarray(sample_image(number), "rgb24")
@@ -120,7 +122,9 @@ def test_what_pyav_has_no_name_for_is_said(tmp_path):
     Image.fromarray(sample_image(0)).save(jpeg, "JPEG", exif=exif)
     with av.open(str(source), "w") as container:
         stream = container.add_stream("mjpeg", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 64, 48, "yuvj420p"
+        stream.codec_context.width = 64
+        stream.codec_context.height = 48
+        stream.codec_context.pix_fmt = "yuvj420p"
         packet = av.Packet(jpeg.getvalue())
         packet.stream, packet.time_base, packet.pts, packet.dts = stream, Fraction(1, 25), 0, 0
         container.mux(packet)
@@ -131,7 +135,9 @@ def test_stereo_is_kept_by_matroska_and_named_elsewhere(tmp_path):
     source = tmp_path / "in.mkv"
     with av.open(str(source), "w") as container:
         stream = container.add_stream("libx264", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 64, 48, "yuv420p"
+        stream.codec_context.width = 64
+        stream.codec_context.height = 48
+        stream.codec_context.pix_fmt = "yuv420p"
         stream.metadata["stereo_mode"] = "left_right"
         for number in range(3):
             container.mux(stream.encode(av.VideoFrame.from_ndarray(sample_image(number), "rgb24")))
@@ -164,7 +170,9 @@ def test_data_of_a_transport_stream_is_copied_where_it_stays_readable_and_named_
     source, target = tmp_path / "in.ts", tmp_path / "out.ts"
     with av.open(str(source), "w") as container:
         video, data = container.add_stream("mpeg2video", rate=25), container.add_data_stream(codec)
-        video.width, video.height, video.pix_fmt = 64, 48, "yuv420p"
+        video.codec_context.width = 64
+        video.codec_context.height = 48
+        video.codec_context.pix_fmt = "yuv420p"
         data.time_base = Fraction(1, 90000)
         for number in range(25):
             container.mux(video.encode(av.VideoFrame.from_ndarray(sample_image(number), "rgb24").reformat(64, 48)))

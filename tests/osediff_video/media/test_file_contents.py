@@ -22,7 +22,9 @@ def write_file(path, tags=(), chapters=()):
     options = {"movflags": "+use_metadata_tags"} if path.suffix in (".mp4", ".mov") else {}
     with av.open(str(path), "w", container_options=options) as output:
         stream = output.add_stream("libx264", rate=1)
-        stream.width, stream.height, stream.pix_fmt = 64, 48, "yuv420p"
+        stream.codec_context.width = 64
+        stream.codec_context.height = 48
+        stream.codec_context.pix_fmt = "yuv420p"
         output.metadata.update(tags)
         output.set_chapters(
             [

@@ -127,7 +127,9 @@ def interlaced(path):
     """A bar that moves between the two fields of every frame."""
     with av.open(str(path), "w") as output:
         stream = output.add_stream("mpeg2video", rate=25, options={"flags": "+ilme+ildct", "qscale": "2"})
-        stream.width, stream.height, stream.pix_fmt = 128, 96, "yuv420p"
+        stream.codec_context.width = 128
+        stream.codec_context.height = 96
+        stream.codec_context.pix_fmt = "yuv420p"
         stream.codec_context.time_base = Fraction(1, 25)
         stream.codec_context.qmin = stream.codec_context.qmax = 2
         for n in range(40):
@@ -277,7 +279,9 @@ def test_a_channel_that_nobody_wrote_is_no_transparency(tmp_path, codec, value, 
     image = np.dstack([sample_image(0), np.full((48, 64), value, np.uint8)])
     with av.open(str(path), "w") as container:
         stream = container.add_stream(codec, rate=25)
-        stream.width, stream.height, stream.pix_fmt = 64, 48, pix_fmt[codec]
+        stream.codec_context.width = 64
+        stream.codec_context.height = 48
+        stream.codec_context.pix_fmt = pix_fmt[codec]
         for _ in range(3):
             container.mux(stream.encode(av.VideoFrame.from_ndarray(image, "rgba").reformat(format=pix_fmt[codec])))
         container.mux(stream.encode(None))

@@ -29,8 +29,8 @@ def noise(depth=8, sampling=(2, 2), siting=LEFT):
 def write(path, planes, pix_fmt, codec, options=None):
     with av.open(str(path), "w") as container:
         stream = container.add_stream(codec, rate=25, options=options)
-        stream.height, stream.width = planes.y.shape
-        stream.pix_fmt = pix_fmt
+        stream.codec_context.height, stream.codec_context.width = planes.y.shape
+        stream.codec_context.pix_fmt = pix_fmt
         frame = Repacker().frame(planes, pix_fmt)
         frame.pts, frame.time_base = 0, Fraction(1, 25)
         container.mux(stream.encode(frame) + stream.encode(None))

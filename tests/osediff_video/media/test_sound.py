@@ -38,7 +38,9 @@ def write_sound(
     """A second of images, with sound."""
     with av.open(str(path), "w") as container:
         images = container.add_stream(video, rate=25)
-        images.width, images.height, images.pix_fmt = 64, 48, "yuv420p"
+        images.codec_context.width = 64
+        images.codec_context.height = 48
+        images.codec_context.pix_fmt = "yuv420p"
         sound = container.add_stream(codec, rate=rate, layout=layout)
         sound.codec_context.bit_rate = 128_000
         sound.codec_context.options = {"strict": "-2"}  # for Vorbis
@@ -117,7 +119,9 @@ def test_sound_without_loss_keeps_its_bits(tmp_path, sample):
         video = container.add_stream("libx264", rate=25)
         sound = container.add_stream("pcm_bluray", rate=48000, layout="stereo")
         sound.codec_context.format = sample
-        video.width, video.height, video.pix_fmt = 64, 48, "yuv420p"
+        video.codec_context.width = 64
+        video.codec_context.height = 48
+        video.codec_context.pix_fmt = "yuv420p"
         container.mux(video.encode(av.VideoFrame.from_ndarray(sample_image(0), "rgb24")) + video.encode(None))
         frame = av.AudioFrame.from_ndarray(noise(2, 48000), "fltp", "stereo")
         frame.sample_rate = 48000

@@ -180,7 +180,9 @@ def test_transparency_that_begins_later_is_kept(tmp_path):
     path = tmp_path / "in.mkv"
     with av.open(str(path), "w") as output:
         stream = output.add_stream("ffv1", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 32, 16, "bgra"
+        stream.codec_context.width = 32
+        stream.codec_context.height = 16
+        stream.codec_context.pix_fmt = "bgra"
         for number in range(12):
             pixels = np.full((16, 32, 4), 255, np.uint8)
             pixels[..., 3] = 255 if number < 5 else 100

@@ -145,7 +145,9 @@ def test_bitmap_subtitles_that_do_not_say_how_long_they_show_all_stay(tmp_path):
     source = tmp_path / "in.mkv"
     with av.open(str(source), "w") as output:
         video, text = output.add_stream("mpeg4", rate=25), output.add_stream("dvdsub")
-        video.width, video.height, video.pix_fmt = 64, 48, "yuv420p"
+        video.codec_context.width = 64
+        video.codec_context.height = 48
+        video.codec_context.pix_fmt = "yuv420p"
         text.codec_context.subtitle_header = b"size: 64x48\npalette: " + b", ".join([b"000000", b"ffffff"] * 8)
         text.codec_context.time_base = MILLISECOND
         output.start_encoding()
@@ -209,7 +211,9 @@ def test_the_last_sound_is_kept_where_the_source_gives_no_durations(source, suff
     path, target = tmp_path / "in.nut", tmp_path / f"out{suffix}"
     with av.open(str(path), "w") as container:
         video, sound = container.add_stream("ffv1", rate=25), container.add_stream(source, rate=48000, layout="stereo")
-        video.width, video.height, video.pix_fmt = 16, 16, "yuv420p"
+        video.codec_context.width = 16
+        video.codec_context.height = 16
+        video.codec_context.pix_fmt = "yuv420p"
         for number in range(25):
             container.mux(video.encode(black_frame(16)))
             frame = av.AudioFrame("s16", "stereo", 1920)

@@ -19,7 +19,9 @@ def write_lines(path, lines):
     """Write two seconds of images with subtitles in ASS. lines: start, length and text."""
     with av.open(str(path), "w") as output:
         video, text = output.add_stream("libx264", rate=25), output.add_stream("ass")
-        video.width, video.height, video.pix_fmt = 64, 48, "yuv420p"
+        video.codec_context.width = 64
+        video.codec_context.height = 48
+        video.codec_context.pix_fmt = "yuv420p"
         text.codec_context.subtitle_header = ASS_HEADER
         text.codec_context.time_base = text.time_base = MILLISECOND
         output.start_encoding()

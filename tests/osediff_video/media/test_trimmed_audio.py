@@ -69,9 +69,12 @@ def write_source(path: Path, codec: str, seconds: int = 2, scatter_s: float = 0)
     )
     with av.open(str(path), "w") as container:
         video = container.add_stream(VIDEO.get(path.suffix, "mpeg4"), rate=FPS)
-        video.width, video.height, video.pix_fmt, video.thread_count = 32, 32, "yuv420p", 1
+        video.codec_context.width = 32
+        video.codec_context.height = 32
+        video.codec_context.pix_fmt = "yuv420p"
+        video.codec_context.thread_count = 1
         audio = container.add_stream(name, rate=rate, layout="stereo", options={"strict": "-2"})
-        audio.bit_rate = 128_000 if rate > 22050 else 48_000
+        audio.codec_context.bit_rate = 128_000 if rate > 22050 else 48_000
         container.start_encoding()
         packets = []
         for number in range(round(seconds * FPS)):

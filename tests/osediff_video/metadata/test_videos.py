@@ -182,5 +182,5 @@ def test_audio_for_a_tv_has_at_most_48_khz_unless_it_is_copied(tmp_path, audio, 
         container.mux([*video.encode(), *track.encode(samples), *track.encode()])
     _, notes = convert(tmp_path / "in.mp4", tmp_path / "out.mp4", tv=True, audio=audio)
     with av.open(tmp_path / "out.mp4") as container:
-        assert container.streams.audio[0].sample_rate == rate
+        assert container.streams.audio[0].codec_context.sample_rate == rate
     assert ("--audio aac" in str(notes)) == (audio == "copy")

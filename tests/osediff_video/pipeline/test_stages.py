@@ -176,7 +176,12 @@ def test_a_stage_decides_size_depth_and_rate(tmp_path, suffix):
     assert result.frames == 18 and result.verification.ok, result.verification
     with av.open(result.target) as container:
         video = container.streams.video[0]
-        assert (video.height, video.width, video.format.name, len(container.streams)) == (32, 64, "yuv420p10le", 2)
+        assert (
+            video.codec_context.height,
+            video.codec_context.width,
+            video.codec_context.format.name,
+            len(container.streams),
+        ) == (32, 64, "yuv420p10le", 2)
     times = read_times(result.target)
     assert np.allclose(np.diff(np.array(times, float)), 0.02) and times[0] == result.verification.shift_s
 

@@ -23,7 +23,9 @@ def capture(path, width=720, height=480, *, pixel=None, codec="huffyuv", frames=
     """Write a flat clip; without `pixel` it has no aspect ratio tag."""
     with av.open(str(path), "w") as container:
         stream = container.add_stream(codec, rate)
-        stream.width, stream.height, stream.pix_fmt = width, height, "yuv422p" if codec == "huffyuv" else "yuv420p"
+        stream.codec_context.width = width
+        stream.codec_context.height = height
+        stream.codec_context.pix_fmt = "yuv422p" if codec == "huffyuv" else "yuv420p"
         if pixel:
             stream.codec_context.sample_aspect_ratio = Fraction(pixel)
         if rotation:

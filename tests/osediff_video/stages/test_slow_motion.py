@@ -121,7 +121,7 @@ def test_image_subtitles_show_later_and_longer(codec, shown_ms, tmp_path):
             output.mux(packet)
     with av.open(interpolated(source, None, slow_motion=3)) as container:
         packet = next(container.demux(subtitles=0))
-        shown = packet.stream.decode2(packet)
+        shown = packet.stream.codec_context.decode2(packet)
         assert packet.pts == 120 and shown.rects and shown_ms in (None, shown.end_display_time)
 
 

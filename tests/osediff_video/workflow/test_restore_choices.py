@@ -92,8 +92,8 @@ def test_the_container_holds_the_source(tmp_path, name, codec, words, made):
         ran = CliRunner().invoke(cli, ["restore", str(source), "--model", "none", *words])
         assert ran.exit_code == 0 and said in ran.output, ran.output
     with av.open(tmp_path / "restored" / made) as result, av.open(source) as original:
-        assert result.streams.video[0].format.name in ("yuv422p10le", "yuv444p10le")
-        assert result.streams.audio[0].codec.name == original.streams.audio[0].codec.name
+        assert result.streams.video[0].codec_context.format.name in ("yuv422p10le", "yuv444p10le")
+        assert result.streams.audio[0].codec_context.codec.name == original.streams.audio[0].codec_context.codec.name
 
 
 def test_the_index_of_a_disc_is_no_loss(shared, tmp_path):
