@@ -1,6 +1,6 @@
 repos:
   - repo: https://github.com/astral-sh/ruff-pre-commit
-    rev: v0.9.10
+    rev: v0.17.8
     hooks:
-      - id: ruff
+      - id: ruff-check
       - id: ruff-format

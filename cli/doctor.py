@@ -142,6 +142,6 @@ def is_encoder(name: str) -> bool:
         formats = context.codec.video_formats or []
         context.pix_fmt = formats[0].name if formats else "yuv420p"  # type: ignore[attr-defined]
         context.open()
-    except (av.FFmpegError, ValueError):
+    except av.FFmpegError, ValueError:
         return False
     return True

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 import click
 
@@ -24,8 +24,6 @@ from image_core.options.spec import (
     UNCERTAINTY,
 )
 from osediff_video.options.specs import option_specs
-
-Decorated = TypeVar("Decorated", bound=Callable[..., Any])
 
 PRESET = "Preset"
 LIBRARY = "Libraries"
@@ -174,7 +172,7 @@ HELP_ALL = click.Option(
 )  # fmt: skip
 
 
-def option(group: str, *names: str, **settings: Any) -> Callable[[Decorated], Decorated]:
+def option[Decorated: Callable[..., Any]](group: str, *names: str, **settings: Any) -> Callable[[Decorated], Decorated]:
     """Return click's decorator of an option that help shows under the heading `group`."""
     if "type" in settings:
         settings["type"] = as_typed(settings["type"])
@@ -190,7 +188,9 @@ def command(
     return click.command(name, cls=GroupedCommand, examples=examples, common=common)
 
 
-def together(options: Sequence[Callable[[Decorated], Decorated]]) -> Callable[[Decorated], Decorated]:
+def together[Decorated: Callable[..., Any]](
+    options: Sequence[Callable[[Decorated], Decorated]],
+) -> Callable[[Decorated], Decorated]:
     """Return one decorator for several options, in the order in which help shows them."""
 
     def add(function: Decorated) -> Decorated:

@@ -6,9 +6,9 @@ kernel's NumPy arrays, (B, h, w, C). OSEDiff, https://arxiv.org/abs/2406.08177; 
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import Any
 
-Array: TypeAlias = Any
+type Array = Any
 """A tensor or a NumPy array."""
 
 Transform = Callable[[Array], Array]

@@ -7,13 +7,9 @@ from collections.abc import Callable, Generator, Iterable, Iterator
 from concurrent.futures import CancelledError, Executor, Future, ThreadPoolExecutor
 from contextvars import ContextVar
 from itertools import islice
-from typing import TypeVar
 
 from image_core.errors import MediaError
 from image_core.reporting.activity import ACTIVITY, get_activity
-
-S = TypeVar("S")
-T = TypeVar("T")
 
 QUEUE_BYTES = 256 << 20
 """What may wait in one queue: a frame may have a thousand pixels or millions."""
@@ -35,7 +31,7 @@ class _End:
         self.error = error
 
 
-def prefetch(items: Iterable[T], depth: int, watch: Callable[[], None] = lambda: None) -> Generator[T, None, None]:
+def prefetch[T](items: Iterable[T], depth: int, watch: Callable[[], None] = lambda: None) -> Generator[T]:
     """Yield `items` in order while a thread computes up to `depth` of them in advance.
 
     An exception of the stage is raised here, after the items before it. When the reader stops early, the thread ends
@@ -93,7 +89,7 @@ def raise_if_stopped() -> None:
         raise CancelledError
 
 
-def parallel_map(items: Iterable[S], work: Callable[[S], T], count: int) -> Generator[T, None, None]:
+def parallel_map[S, T](items: Iterable[S], work: Callable[[S], T], count: int) -> Generator[T]:
     """Yield `work` of every item, in order, while `count` threads do it for those that follow.
 
     With 1 no thread is started. An exception of an item or its work is raised here, after those before it.
@@ -109,7 +105,7 @@ def parallel_map(items: Iterable[S], work: Callable[[S], T], count: int) -> Gene
         pool.shutdown(cancel_futures=True)
 
 
-def map_ahead(items: Iterable[S], work: Callable[[S], T]) -> Generator[T, None, None]:
+def map_ahead[S, T](items: Iterable[S], work: Callable[[S], T]) -> Generator[T]:
     """Yield `work` of every item, in order. A thread does it while the reader's own thread gets the next item."""
     pool = ThreadPoolExecutor(1)
     try:
@@ -119,7 +115,7 @@ def map_ahead(items: Iterable[S], work: Callable[[S], T]) -> Generator[T, None, 
         pool.shutdown(cancel_futures=True)
 
 
-def submit_items(items: Iterable[S], work: Callable[[S], T], pool: Executor) -> Iterator[Future[T]]:
+def submit_items[S, T](items: Iterable[S], work: Callable[[S], T], pool: Executor) -> Iterator[Future[T]]:
     """Yield a future for every item; an exception of the iterator becomes the last future."""
     try:
         for item in items:
@@ -130,7 +126,7 @@ def submit_items(items: Iterable[S], work: Callable[[S], T], pool: Executor) -> 
         yield failed
 
 
-def look_ahead(items: Iterator[T], count: int) -> Iterator[tuple[T, list[T]]]:
+def look_ahead[T](items: Iterator[T], count: int) -> Iterator[tuple[T, list[T]]]:
     """Yield each item with up to `count` of those after it."""
     window = deque(islice(items, count))
     for item in items:
@@ -140,7 +136,7 @@ def look_ahead(items: Iterator[T], count: int) -> Iterator[tuple[T, list[T]]]:
         yield window.popleft(), list(window)
 
 
-def _next(ready: "queue.Queue[T]", watch: Callable[[], None]) -> T:
+def _next[T](ready: queue.Queue[T], watch: Callable[[], None]) -> T:
     while True:
         try:
             return ready.get(timeout=WATCH_INTERVAL_S)

@@ -31,7 +31,7 @@ class Span:
     before: int = 0
     after: int = 0
 
-    def needed_by(self, stage: Stage) -> "Span":
+    def needed_by(self, stage: Stage) -> Span:
         """Return the span of the stage's input."""
         less, more = stage.context, stage.lookahead
         return Span(self.start - less, self.end + more, self.segment_frames, self.before + less, self.after + more)
@@ -125,7 +125,7 @@ class Driver:
         self.reading = threading.Lock()  # a stage may read in a thread of its own
         self.upstream_error: Exception | None = None
 
-    def results(self) -> Generator[Frame, None, None]:
+    def results(self) -> Generator[Frame]:
         """Yield the stage's frames. Raises StageError, or the `OseDiffError` that a stage raises."""
         try:
             while self.index < self.span.end and self.has_frame():
@@ -134,7 +134,7 @@ class Driver:
                 self.index += 1
             if self.index < self.span.end and any(run.next_index == self.index and run.peek() for run in self.runs):
                 raise self.link.error("yielded more frames than it was given")
-        except (OseDiffError, MemoryError):
+        except OseDiffError, MemoryError:
             raise
         except Exception as error:
             if error is self.upstream_error:

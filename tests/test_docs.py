@@ -155,7 +155,7 @@ def test_every_row_of_results_is_shown_by_a_page(monkeypatch):
         monkeypatch.setattr(tables, "rows", lambda name: readers[name].add(table) or kept.get(name))
         try:
             return tables.TABLES[table]()
-        except (KeyError, TypeError):  # a table cannot do without this row
+        except KeyError, TypeError:  # a table cannot do without this row
             return None
 
     whole = {table: show(table, every) for table in named}

@@ -29,7 +29,7 @@ class Batch:
     made_latent: Tensor = field(init=False)
     made_image: Tensor = field(init=False)
     judged: Tensor = field(init=False)
-    last_frames: "Batch" = field(init=False)
+    last_frames: Batch = field(init=False)
 
     def normal(self, purpose: str, shape: tuple[int, ...]) -> Tensor:
         """Return standard normal noise, fresh for every frame, (B * T, *shape)."""

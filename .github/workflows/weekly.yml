@@ -17,7 +17,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - uses: mamba-org/setup-micromamba@v2 # for the emulated platforms
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends wine wine64 binutils qemu-user libc6-arm64-cross
       - run: .ci/${{ matrix.checks }} --without-shared # which cannot be published; see CONTRIBUTING.md

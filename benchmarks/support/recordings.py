@@ -81,7 +81,7 @@ class Recording:
             figures["psnr"] -= own["psnr"]
         return figures
 
-    def crop(self, side: int) -> "Recording":
+    def crop(self, side: int) -> Recording:
         """Return the middle. side: of the results."""
         top, left = ((length - side) // (2 * SCALE) for length in self.results[0].shape[:2])
         small = np.s_[top : top + side // SCALE, left : left + side // SCALE]

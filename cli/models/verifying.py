@@ -97,7 +97,7 @@ def check_pulled_model(name: str) -> None:
             say(f"To test it, which can take minutes without a GPU: {later}")
         elif run_check(name, "warning")["problems"]:
             say("The download is intact, and was kept.")
-    except (OseDiffError, KeyboardInterrupt):
+    except OseDiffError, KeyboardInterrupt:
         say(f"It was not tested. To do that: {later}")
 
 

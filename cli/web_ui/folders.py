@@ -108,7 +108,7 @@ class Folders:
             raise MediaError(f"{words[:200]}: cannot be read ({error})") from error
         return place
 
-    def choose_output(self, words: str, create: bool = False) -> "Folders":
+    def choose_output(self, words: str, create: bool = False) -> Folders:
         """Return these folders with the output folder that a user named; none keeps it. Raises OseDiffError."""
         place = self.resolve_path(words) if words.strip() else self.output
         if not self.serves(place):

@@ -89,7 +89,7 @@ class Queue:
         self._load()
         self.thread = threading.Thread(target=self._run, name="queue", daemon=True)
 
-    def __enter__(self) -> "Queue":
+    def __enter__(self) -> Queue:
         self.thread.start()
         return self
 

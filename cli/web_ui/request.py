@@ -7,14 +7,13 @@ from collections.abc import Collection
 from dataclasses import asdict, dataclass, field, fields, replace
 from functools import cached_property
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from cli.web_ui.folders import cache_folder, locate_personal_output
 from cli.web_ui.form import OWN_CONTROLS, RESTORATION_CONTROLS, offered_options
 from osediff_video import Encoding, Preset, UpscaleOptions, VideoOptions, read_preset
 
 NO_PRESET = "none"
-Options = TypeVar("Options", UpscaleOptions, VideoOptions, Encoding)
 
 
 @dataclass(frozen=True)
@@ -132,7 +131,7 @@ class Request:
         }
         return base | {name: offered_options()[name].parse(value) for name, value in (given | self.options).items()}
 
-    def applied_to(self, base: Options) -> Options:
+    def applied_to[Options: (UpscaleOptions, VideoOptions, Encoding)](self, base: Options) -> Options:
         own = {name: value for name, value in self.values().items() if offered_options()[name].owner is type(base)}
         return replace(base, **own)
 
@@ -148,7 +147,7 @@ class Request:
         """Return the settings of the encoder. Raises ValueError."""
         return self.applied_to(self.base.encoding)
 
-    def without(self, names: Collection[str]) -> "Request":
+    def without(self, names: Collection[str]) -> Request:
         """Return the request with these options unset."""
         return replace(
             self,

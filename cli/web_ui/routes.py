@@ -36,7 +36,6 @@ Body = dict[str, Any]
 def build_app(actions: Actions, views: Views, is_local: bool, access: Access | None) -> Starlette:
     """Return the web application. is_local: it listens to this machine only. access: None lets everybody in."""
     mimetypes.add_type("text/javascript", ".js")  # the Windows registry may say text/plain, which browsers do not run
-    mimetypes.add_type("image/webp", ".webp")  # unknown before Python 3.13
 
     def refuse(request: Request, error: Exception) -> Response:
         text = f"{error.strerror}: {error.filename or 'disk error'}" if isinstance(error, OSError) else str(error)

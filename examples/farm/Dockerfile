@@ -1,6 +1,6 @@
 # docker build -f examples/farm/Dockerfile -t osediff-video:cuda .
 # docker build -f examples/farm/Dockerfile -t osediff-video:cpu --build-arg TORCH_INDEX=URL .
-FROM python:3.11-slim
+FROM python:3.14-slim
 # what PyTorch names as the index of its wheels for a CPU; left empty, pip takes those for CUDA
 ARG TORCH_INDEX=
 RUN useradd --create-home --uid 1000 osediff

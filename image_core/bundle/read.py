@@ -58,7 +58,7 @@ class Bundle:
         )
 
     @property
-    def restoration(self) -> "Bundle | None":
+    def restoration(self) -> Bundle | None:
         """Return the bundle that holds its restoration network and estimator, if it has any."""
         if "restoration" in self.config.networks:
             return self

@@ -32,5 +32,5 @@ def read_cpu_quota(root: Path = Path("/")) -> int | None:
 def read_lines(path: Path) -> list[str]:
     try:
         return path.read_text(encoding="utf-8").splitlines()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return []

@@ -86,7 +86,7 @@ def record(name: str) -> Message:
     """Return the record that a library was installed with; an empty one where it is missing, or half installed."""
     try:
         return cast(Message, metadata.metadata(name) or Message())
-    except (metadata.PackageNotFoundError, FileNotFoundError):
+    except metadata.PackageNotFoundError, FileNotFoundError:
         return Message()
 
 

@@ -5,7 +5,6 @@ import sys
 import threading
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from typing import TypeVar
 
 from image_core.device.free_memory import free_bytes
 from image_core.device.gate import Gate
@@ -25,7 +24,6 @@ SAYS_NO_MEMORY = (
 
 Size = tuple[int, int]
 """Height and width."""
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -55,7 +53,7 @@ class Workload:
         """Return how many output pixels are worked on at once, for images of this size."""
         return self.batch * (height * width if self.tile_px is None else min(self.tile_px**2, height * width))
 
-    def lighter(self, height: int, width: int) -> "Workload":
+    def lighter(self, height: int, width: int) -> Workload:
         """Return half the batch, then tiles, then smaller tiles. Raises OutOfMemoryError at the end of the ladder."""
         if self.batch > 1:
             return replace(self, batch=self.batch // 2)
@@ -104,7 +102,7 @@ class Planner:
                 self._room_bytes = int(min(free, self.most_bytes or free) * SHARE_OF_FREE)
             return self._room_bytes
 
-    def for_stills(self) -> "Planner":
+    def for_stills(self) -> Planner:
         """Return the planner of images that are computed independently. It differs for a model that reads clips."""
         return self
 
@@ -242,7 +240,7 @@ def trim_heap() -> None:
         trim(0)
 
 
-def attempt(work: Callable[[], T]) -> tuple[T | None, bool]:
+def attempt[T](work: Callable[[], T]) -> tuple[T | None, bool]:
     """Do `work`; return its result and whether memory sufficed. Any other error is raised."""
     try:
         return work(), True

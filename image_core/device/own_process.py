@@ -40,7 +40,7 @@ def keep_memory() -> None:
     """
     try:
         adjust = ctypes.CDLL(None).mallopt
-    except (AttributeError, OSError, TypeError):  # another library; Windows has none of this name
+    except AttributeError, OSError, TypeError:  # another library; Windows has none of this name
         return
     adjust(MMAP_THRESHOLD, FROM_HEAP)
     adjust(TRIM_THRESHOLD, KEPT)

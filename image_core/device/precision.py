@@ -2,15 +2,13 @@
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from image_core.device.memory import attempt
 from image_core.errors import NotFiniteError
 
 if TYPE_CHECKING:
     from torch import Tensor
-
-T = TypeVar("T")
 
 
 def check_result(images: "Tensor") -> None:
@@ -35,7 +33,7 @@ def in_float32(*modules: Any) -> Iterator[None]:
             parameter.data = parameter.data.to(dtype)
 
 
-def with_more_precision(
+def with_more_precision[T](
     networks: Sequence[tuple[str, object]], work: Callable[[], T], report: Callable[[str], None] = lambda _: None
 ) -> T:
     """Do `work`; when its result is not a number, again with the first network in float32, then with the next too.

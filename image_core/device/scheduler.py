@@ -5,7 +5,6 @@ from concurrent.futures import Future
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Generic, TypeVar
 
 from image_core.device.memory import Planner, Size, Workload, attempt, empty_cache
 from image_core.device.precision import with_more_precision
@@ -13,13 +12,11 @@ from image_core.device.workers import WorkerLayout, Workers
 from image_core.errors import NotFiniteError, OutOfMemoryError
 from image_core.options.upscale import UpscaleOptions
 
-T = TypeVar("T")
 
-
-class Pending(Generic[T]):
+class Pending[T]:
     """Hold a call that a worker runs. future: its result, None if it failed, and whether memory sufficed."""
 
-    def __init__(self, future: "Future[tuple[T | None, bool]]", retry: Callable[[bool], T]) -> None:
+    def __init__(self, future: Future[tuple[T | None, bool]], retry: Callable[[bool], T]) -> None:
         self.future, self.retry = future, retry
         self.value: T | None = None
 
@@ -47,7 +44,7 @@ class Scheduler:
     report: Callable[[str], None]
     networks: Sequence[tuple[str, object]]
 
-    def for_stills(self) -> "Scheduler":
+    def for_stills(self) -> Scheduler:
         return replace(self, planner=self.planner.for_stills())
 
     def workload_for(self, height: int, width: int) -> Workload:
@@ -67,7 +64,7 @@ class Scheduler:
             workload = replace(workload, batch=self.workload_for(height, width).batch)
         self.planner.fix((height, width), workload)
 
-    def run(self, call: Callable[[Workload], T], size: Size) -> T:
+    def run[T](self, call: Callable[[Workload], T], size: Size) -> T:
         """Run a call in this thread, with a smaller workload or in float32 as needed.
 
         Raises OutOfMemoryError or NotFiniteError.
@@ -85,7 +82,7 @@ class Scheduler:
         with self.planner.gate.alone():
             return with_more_precision(self.networks, within_memory, self.report_once)
 
-    def submit(self, call: Callable[[Workload], T], size: Size) -> Pending[T]:
+    def submit[T](self, call: Callable[[Workload], T], size: Size) -> Pending[T]:
         """Queue a call for the workers; blocks while their queue is full."""
         workload, gate, count = self.workload_for(*size), self.planner.gate, self.workers.count
 

@@ -43,7 +43,7 @@ class FeatureMap:
         self.moments: list[tuple[int, Tensor, Tensor]] = []
 
     @staticmethod
-    def of(parts: Iterable[Tensor], layout: Strips) -> "FeatureMap":
+    def of(parts: Iterable[Tensor], layout: Strips) -> FeatureMap:
         features = FeatureMap(layout)
         for part in parts:
             features.append(part)

@@ -11,11 +11,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
 from importlib import import_module
-from typing import TypeVar
 
 from image_core.device.processor import default_threads
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -120,7 +117,7 @@ class Workers:
         if self.is_active:
             THREADS.set(self.threads)
 
-    def submit(self, work: Callable[[], T]) -> "Future[T]":
+    def submit[T](self, work: Callable[[], T]) -> Future[T]:
         """Let a worker do `work`; where there is none, it is done when this returns."""
         if self._pool is not None:
             return self._pool.submit(work)

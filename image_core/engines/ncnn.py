@@ -8,7 +8,7 @@ import copy
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import cache, cached_property, partial
-from typing import ParamSpec, TypeVar, cast
+from typing import cast
 
 from image_core.engines.compact_kernel import KernelDoubler
 from image_core.engines.interface import Convolutions, ImageNetwork, LoadSpec, Step, StepNetwork
@@ -43,9 +43,6 @@ COMPACT_TOLERANCE = 0.03
 VRAM_FACTOR = 2
 """Estimated from the kernel's memory: ncnn also holds whole images of Winograd's products."""
 
-P = ParamSpec("P")
-T = TypeVar("T")
-
 
 class NcnnEngine(KernelEngine):
     """Compute on a GPU, checked against the kernel in float32. successor: what `--device cpu` would have run."""
@@ -66,7 +63,7 @@ class NcnnEngine(KernelEngine):
         self.status.give_up("its memory is full even with the smallest tiles", self.spec.report)
         return was_used
 
-    def hand_over(self, on_gpu: Callable[P, T], load: Callable[[], Callable[P, T]]) -> Callable[P, T]:
+    def hand_over[**P, T](self, on_gpu: Callable[P, T], load: Callable[[], Callable[P, T]]) -> Callable[P, T]:
         """Return a function that calls `on_gpu` until the GPU fails, and from then on what `load` returns."""
         load = cache(load)
 

@@ -57,7 +57,7 @@ def read_tuned() -> Tuned | None:
         return None
     try:
         return Tuned(values["engine"], int(values["workers"])) if values["engine"] in ENGINES else None
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         return None
 
 

@@ -11,7 +11,7 @@ from ctypes import c_float
 from dataclasses import dataclass
 from functools import reduce
 from operator import add, mul
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -19,7 +19,7 @@ from numpy.typing import NDArray
 from image_core.kernel.binding import CHANNELS, Floats, get_address
 from image_core.kernel.usable import shared_binding
 
-Operand: TypeAlias = "Expression | NDArray[Any] | float | np.floating"
+type Operand = Expression | NDArray[Any] | float | np.floating
 
 TYPES = frozenset(map(np.dtype, ("float32", "uint8", "uint16")))
 OPERATIONS = (None, np.add, np.subtract, np.multiply, np.divide, np.minimum, np.maximum, np.absolute)
@@ -75,7 +75,7 @@ class Expression:
 
     __array_ufunc__ = None  # NumPy would take it for a scalar
 
-    def apply(self, function: np.ufunc, other: Operand) -> "Expression":
+    def apply(self, function: np.ufunc, other: Operand) -> Expression:
         """Return the result of one of `OPERATIONS`."""
         steps, program, depth, line, number = self.steps, self.program, self.depth, self.line, None
         other = read_plane(other) if isinstance(other, np.ndarray) else other
@@ -89,22 +89,22 @@ class Expression:
         program += STEP.pack(OPERATIONS.index(function), number is None, number or 0, b"", b"", b"", 0)
         return Expression(self.shape, (*steps, Operation(function, number)), program, depth, line)
 
-    def __add__(self, other: Operand) -> "Expression":
+    def __add__(self, other: Operand) -> Expression:
         return self.apply(np.add, other)
 
-    def __sub__(self, other: Operand) -> "Expression":
+    def __sub__(self, other: Operand) -> Expression:
         return self.apply(np.subtract, other)
 
-    def __mul__(self, other: Operand) -> "Expression":
+    def __mul__(self, other: Operand) -> Expression:
         return self.apply(np.multiply, other)
 
-    def __truediv__(self, other: Operand) -> "Expression":
+    def __truediv__(self, other: Operand) -> Expression:
         return self.apply(np.divide, other)
 
-    def __abs__(self) -> "Expression":
+    def __abs__(self) -> Expression:
         return self.apply(np.absolute, 0)
 
-    def clip(self, least: Operand, most: Operand) -> "Expression":
+    def clip(self, least: Operand, most: Operand) -> Expression:
         return self.apply(np.maximum, least).apply(np.minimum, most)
 
     def compute(self, bit_depth: int | None = None, out: NDArray[Any] | None = None) -> NDArray[Any]:

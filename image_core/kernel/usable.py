@@ -2,7 +2,7 @@
 
 import functools
 from collections.abc import Callable
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from image_core.device.installation import is_small
 from image_core.kernel.binding import Binding
@@ -11,10 +11,8 @@ from image_core.kernel.choice import find_kernel
 if TYPE_CHECKING:
     from image_core.kernel.library import Library
 
-B = TypeVar("B", bound=Binding)
 
-
-def load_binding(kind: type[B], report: Callable[[str], None]) -> B | None:
+def load_binding[B: Binding](kind: type[B], report: Callable[[str], None]) -> B | None:
     """Return the library for this CPU, tried; None where it cannot be used, of which `report` is told."""
     kernel = find_kernel()
     try:

@@ -166,7 +166,7 @@ def read_note(file: Path) -> str | None:
     """Return the hash that was noted when a file came; None where there is none."""
     try:
         noted = note_of(file).read_text(encoding="utf-8").strip()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     return noted if re.fullmatch("[0-9a-f]{40}|[0-9a-f]{64}", noted) else None
 
@@ -194,7 +194,7 @@ def read_member(path: Path, size: int, digest: str) -> bytes | None:
         with zipfile.ZipFile(path) as archive:
             members = (archive.read(member) for member in archive.infolist() if member.file_size == size)
             return next((one for one in members if hashlib.sha256(one).hexdigest() == digest), None)
-    except (zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, ValueError):
+    except zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, ValueError:
         return None
 
 

@@ -69,7 +69,7 @@ class Plain(nn.Module):
     embedding: Tensor
 
     def __init__(
-        self, generator: Generator, embedding: Tensor, doubler: "Compact | None" = None, starts_doubled: bool = False
+        self, generator: Generator, embedding: Tensor, doubler: Compact | None = None, starts_doubled: bool = False
     ) -> None:
         super().__init__()
         self.generator, self.doubler, self.starts_doubled = generator, doubler, starts_doubled

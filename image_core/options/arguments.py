@@ -6,13 +6,10 @@ from fractions import Fraction
 from functools import cache, wraps
 from numbers import Integral, Real
 from os import PathLike
-from types import NoneType, UnionType
-from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, Union, cast, get_args, get_origin
+from types import NoneType
+from typing import TYPE_CHECKING, Any, Literal, Union, cast, get_args, get_origin
 
 AnyPath = str | PathLike[str]
-Function = TypeVar("Function", bound=Callable[..., Any])
-Held = TypeVar("Held")
-Given = TypeVar("Given")
 
 WIDER: dict[type, type] = {int: Integral, float: Real, Fraction: Real, Sequence: Iterable}
 """NumPy's numbers and any collection work as well as what is annotated."""
@@ -24,7 +21,7 @@ WORDS = {
 
 if TYPE_CHECKING:
 
-    class Converted(Generic[Held, Given]):
+    class Converted[Held, Given]:
         """Annotate a field of a dataclass that takes more types than it holds."""
 
         def __get__(self, instance: object, owner: object) -> Held: ...
@@ -37,7 +34,7 @@ else:
             return types[0]
 
 
-def check_arguments(function: Function) -> Function:
+def check_arguments[Function: Callable[..., Any]](function: Function) -> Function:
     """Make a function raise TypeError for an argument of a wrong type, and ValueError for an unknown choice."""
     read_signature = cache(inspect.signature)
 
@@ -64,7 +61,7 @@ def check_argument(name: str, value: Any, annotation: Any) -> None:
         if not (isinstance(value, str) and value in get_args(annotation)):
             raise ValueError(f"{name} must be one of {', '.join(get_args(annotation))}, got {value!r:.60}")
         return
-    members = get_args(annotation) if get_origin(annotation) in (Union, UnionType) else (annotation,)
+    members = get_args(annotation) if get_origin(annotation) is Union else (annotation,)
     kinds = [get_origin(member) or member for member in members]
     try:
         is_accepted = any(is_of_kind(value, kind) for kind in kinds)

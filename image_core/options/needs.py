@@ -23,7 +23,7 @@ class Need(NamedTuple):
     def is_latent(self) -> bool:
         return self.is_met is LATENT.is_met
 
-    def when(self, *values: Any) -> "Need":
+    def when(self, *values: Any) -> Need:
         return self._replace(only=values)
 
 

@@ -15,13 +15,12 @@ from fractions import Fraction
 from functools import cache
 from numbers import Real
 from os import PathLike
-from types import NoneType, UnionType
-from typing import Any, Literal, TypeVar, Union, cast, get_args, get_origin
+from types import NoneType
+from typing import Any, Literal, Union, cast, get_args, get_origin
 
 from image_core.options.arguments import is_of_kind
 from image_core.options.needs import Need
 
-T = TypeVar("T")
 Kind = Literal["bool", "number", "choice", "text"]
 
 OUTPUT = "Output"
@@ -212,7 +211,7 @@ def specs_of(owner: type) -> tuple[OptionSpec, ...]:
     for one in (one for one in fields(owner) if "option" in one.metadata):
         facts = one.metadata["option"]
         default = one.default if one.default_factory is MISSING else one.default_factory()
-        members = get_args(one.type) if get_origin(one.type) in (Union, UnionType) else (one.type,)
+        members = get_args(one.type) if get_origin(one.type) is Union else (one.type,)
         words = tuple(word for member in members if get_origin(member) is Literal for word in get_args(member))
         is_number = (int in members or float in members) and str not in members
         kind = "bool" if bool in members else "number" if is_number else "choice" if words else "text"
@@ -235,7 +234,7 @@ def check_options(options: Any) -> None:
         object.__setattr__(options, spec.name, spec.checked(getattr(options, spec.name)))
 
 
-def documented(owner: type[T]) -> type[T]:
+def documented[T](owner: type[T]) -> type[T]:
     """Append the help of each option to the docstring of its class, with field names in place of flags."""
     specs = specs_of(cast(type, owner))
     names = {spec.flag: spec.name for spec in specs}
@@ -252,7 +251,6 @@ def documented(owner: type[T]) -> type[T]:
         facts += ["Can be set per scene."] if spec.per_scene else []
         lines.append(f"{spec.name}: {in_python(' '.join([text, *facts]))}")
     head, _, rest = (owner.__doc__ or "").partition("\n\n")
-    indent = "    " if rest.startswith(" ") else ""  # Python 3.13 dedents docstrings
     is_list = re.match(r"\s*\w+: ", rest)  # of fields that are no options
-    owner.__doc__ = "\n".join([head, "", *(indent + line for line in lines), rest if is_list else f"\n{rest}"]).rstrip()
+    owner.__doc__ = "\n".join([head, "", *lines, rest if is_list else f"\n{rest}"]).rstrip()
     return owner

@@ -109,7 +109,7 @@ def read_cached(path: Path) -> tuple[Tensor, int] | None:
         cut = int(file.metadata["cut"])
         embedding = file["embedding"]
         path.touch()
-    except (OSError, KeyError, ValueError, CheckpointError):
+    except OSError, KeyError, ValueError, CheckpointError:
         return None
     return embedding, cut
 

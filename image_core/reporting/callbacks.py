@@ -2,9 +2,6 @@
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import ParamSpec
-
-Arguments = ParamSpec("Arguments")
 
 
 class Stopped(BaseException):
@@ -12,7 +9,7 @@ class Stopped(BaseException):
 
 
 @contextmanager
-def passing_errors(callback: Callable[Arguments, None]) -> Iterator[Callable[Arguments, None]]:
+def passing_errors[**Arguments](callback: Callable[Arguments, None]) -> Iterator[Callable[Arguments, None]]:
     """Yield the function to call in place of a callback. What that raises is raised at the end of the context."""
 
     def call(*given: Arguments.args, **named: Arguments.kwargs) -> None:

@@ -8,11 +8,9 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, BinaryIO, TypeVar
+from typing import Any, BinaryIO
 
 from image_core.errors import ReadError
-
-T = TypeVar("T")
 
 RETRY_DELAYS_S = (0.05, 0.5, 2.0, 4.0, 8.0)
 """Long enough in total for a USB disk or a wireless link to come back."""
@@ -27,7 +25,7 @@ RETRIED = Counter[Path]()
 """Number of reads of each file that succeeded only when repeated."""
 
 
-def retry_read(path: Path, read: Callable[[], T], *, was_readable: bool = False) -> T:
+def retry_read[T](path: Path, read: Callable[[], T], *, was_readable: bool = False) -> T:
     """Return the result of `read`, which is repeated after an OSError. Raises ReadError if it keeps failing.
 
     was_readable: a missing or forbidden file is waited for too. Otherwise that OSError is raised at once.

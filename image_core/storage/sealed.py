@@ -24,7 +24,7 @@ def read_sealed(path: Path) -> dict[str, Any] | None:
     try:
         values = json.loads(read_input(path).decode())
         return values if isinstance(values, dict) and values.pop(SEAL, None) == seal_of(values) else None
-    except (OSError, ValueError, RecursionError):
+    except OSError, ValueError, RecursionError:
         return None
 
 

@@ -26,7 +26,7 @@ def read_luma(image: NDArray[Any]) -> Expression:
 def pull_back(result: Values, reference: Values, share: Values | float) -> None:
     """Move a result towards a reference, in place. share: of the reference, a number or (H, W)."""
     shares = np.broadcast_to(np.asarray(share, np.float32), result.shape[:2])
-    for rows in strips(*shares.shape):
+    for rows in strips(*result.shape[:2]):
         if len(columns := np.flatnonzero(shares[rows].max(0))):
             part = rows, slice(columns[0], columns[-1] + 1)
             change = reference[part] - result[part]

@@ -48,7 +48,7 @@ class ClipPlanner(Planner):
         self.is_for_stills = False
         self._stills: ClipPlanner | None = None
 
-    def for_stills(self) -> "ClipPlanner":
+    def for_stills(self) -> ClipPlanner:
         """Return a twin with plans of its own, since a still needs far less memory than a clip of its size."""
         with self.lock:
             if self._stills is None:

@@ -100,20 +100,20 @@ class Prediction:
     """
 
     image: ImageArray
-    decode: "Callable[[Previous | None], Prediction] | None" = None
+    decode: Callable[[Previous | None], Prediction] | None = None
     features: Any = None
-    finish: "Callable[[], Prediction] | None" = None
+    finish: Callable[[], Prediction] | None = None
 
     @staticmethod
-    def defer(request: Request, finish: "Callable[[], Prediction]") -> "Prediction":
+    def defer(request: Request, finish: Callable[[], Prediction]) -> Prediction:
         """Leave the CPU's last steps to whoever has prepared a request; without that, take them now."""
         return finish() if request.prepared is None else Prediction(request.image, finish=finish)
 
-    def complete(self) -> "Prediction":
+    def complete(self) -> Prediction:
         """Return the prediction after its `finish`, which may run only once."""
         return self.finish() if self.finish else self
 
-    def download(self) -> "Prediction":
+    def download(self) -> Prediction:
         """Return the prediction with an array as its image, which any thread may read."""
         return replace(self, image=self.array())
 
@@ -161,7 +161,7 @@ class Upscaler:
     """The execution provider, where onnxruntime computes."""
     runtime: Engine | None = None
     """The engine that has loaded its networks."""
-    prefilter: "Upscaler | None" = None
+    prefilter: Upscaler | None = None
     """The x1 model that the options name. `__call__` applies it; `predict` does not."""
     default_color_fix = "none"
     declared: Capabilities | None = None
@@ -334,7 +334,7 @@ class Upscaler:
         own = {name: getattr(self, name) for name in ATTRIBUTES}
         return replace(self.declared or usual, has_x1_prefilter=self.prefilter is not None, **own)
 
-    def with_options(self, options: UpscaleOptions) -> "Upscaler":
+    def with_options(self, options: UpscaleOptions) -> Upscaler:
         """Return the same model, its weights shared, with other options. Raises CheckpointError if it lacks one."""
         # what it holds already was checked, or chosen by the program
         objections = judge_options(self.capabilities, options)
@@ -368,11 +368,11 @@ class Upscaler:
         """Return whether a restoration network runs, whose chroma is better than the source's."""
         return False
 
-    def for_factor(self, factor: float) -> "Upscaler":  # noqa: ARG002
+    def for_factor(self, factor: float) -> Upscaler:  # noqa: ARG002
         """Return the model for an upscale factor: this one, unless the choice is automatic."""
         return self
 
-    def require_latent(self, feature: str) -> "Upscaler":
+    def require_latent(self, feature: str) -> Upscaler:
         """Return a model with a latent, for the feature that is named. Raises CheckpointError."""
         if not self.has_latent:
             require_torch(feature, "leave it out")

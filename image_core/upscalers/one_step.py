@@ -48,7 +48,7 @@ class OneStepUpscaler(Upscaler):
     """
 
     has_latent = True
-    load_for_torch: "Callable[[], OneStepUpscaler] | None" = None
+    load_for_torch: Callable[[], OneStepUpscaler] | None = None
     """Set where the network is not made of torch modules."""
 
     def __init__(
@@ -78,7 +78,7 @@ class OneStepUpscaler(Upscaler):
         self.text, self.negative, self.prompter, self.prompts = embedding, negative, prompter, prompts
         self.generative, self.protects_detail, self.can_skip_unet = generative, not generative, self.network.sees_image
 
-    def with_torch_network(self) -> "OneStepUpscaler":
+    def with_torch_network(self) -> OneStepUpscaler:
         """Return the same model with its network as torch modules."""
         if self.load_for_torch is None:
             return self
@@ -105,7 +105,7 @@ class OneStepUpscaler(Upscaler):
     def networks(self) -> Networks:
         return self.network.networks
 
-    def with_options(self, options: UpscaleOptions) -> "OneStepUpscaler":
+    def with_options(self, options: UpscaleOptions) -> OneStepUpscaler:
         """Return the same model with other options; another prompt replaces the tagger. Raises CheckpointError."""
         assert options.lora_scale == self.options.lora_scale, "adapters are part of the shared weights"
         other = cast(OneStepUpscaler, super().with_options(options))

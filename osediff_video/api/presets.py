@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 from pathlib import Path
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from image_core.models.catalogue import advised_scale
 from image_core.options.arguments import AnyPath
@@ -12,8 +12,6 @@ from osediff_video.api.loading import has_default_scale
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.presets import read_preset
-
-Options = TypeVar("Options", UpscaleOptions, VideoOptions, Encoding)
 
 
 class Arguments(NamedTuple):
@@ -48,7 +46,7 @@ def apply_preset(name: AnyPath, given: Arguments, scale: float | None) -> Argume
     return Arguments(model, image, video, encoding)
 
 
-def override(base: Options, own: Options) -> Options:
+def override[Options: (UpscaleOptions, VideoOptions, Encoding)](base: Options, own: Options) -> Options:
     """Return `base` with the fields of `own` that are not at their default."""
     default = vars(type(own)())
     return replace(base, **{name: value for name, value in vars(own).items() if value != default[name]})

@@ -165,7 +165,7 @@ def upscale_frames(
     report: Callable[[str], None] | None = None,
     stages: Sequence[Stage] = (),
     size: str | int | None = None,
-) -> Generator[Held, None, None]:
+) -> Generator[Held]:
     """Upscale frames as they arrive, with temporal consistency; memory does not depend on their number.
 
     frames: images as in `upscale_image`, all of one size and type. Each is copied, so a buffer may be reused.
@@ -215,7 +215,7 @@ def upscale_frames(
     report_clips(plan, upscaler)
     pipeline = build_pipeline(plan, upscaler)
 
-    def results() -> Generator[Held, None, None]:
+    def results() -> Generator[Held]:
         workers = upscaler.scheduler.running(height, width)
         with naming_arguments(), workers, closing(pipeline.frames()) as numbered:
             for _, frame in numbered:

@@ -66,7 +66,7 @@ class StillBlocks:
     ages: NDArray[np.int32]
 
     @classmethod
-    def start(cls, first: Signature) -> "StillBlocks":
+    def start(cls, first: Signature) -> StillBlocks:
         return cls(first.copy(), np.zeros([-(-side // BLOCK) for side in first.shape[1:]], np.int32))
 
     def choose_regions(self, current: Signature, settling: int) -> list[Enclosure] | None:

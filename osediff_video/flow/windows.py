@@ -2,15 +2,11 @@
 
 from collections import deque
 from collections.abc import Iterator
-from typing import TypeVar
 
 from osediff_video.prefetch import look_ahead
 
-F = TypeVar("F")
-T = TypeVar("T")
 
-
-def slide_frames(measured: Iterator[tuple[F, T]], before: int, after: int) -> Iterator[tuple[F, dict[int, T]]]:
+def slide_frames[F, T](measured: Iterator[tuple[F, T]], before: int, after: int) -> Iterator[tuple[F, dict[int, T]]]:
     """Yield each frame with the measurements around it, by their distance. Earlier frames are not kept."""
     earlier = deque[T](maxlen=before)
     for (frame, own), later in look_ahead(measured, after):

@@ -4,7 +4,7 @@ from typing import Any, cast
 
 import cv2
 import numpy as np
-from numpy.typing import ArrayLike, NDArray
+from numpy.typing import NDArray
 
 from osediff_video.types import ImageArray, Plane
 from osediff_video.types.frame import Frame, Samples
@@ -40,7 +40,7 @@ def cut_visible_part(image: ImageArray, alpha: Plane | None) -> ImageArray | Non
     return image[rows, columns].copy()
 
 
-def find_run(flags: ArrayLike, place: int) -> slice:
+def find_run(flags: NDArray[np.bool_] | np.bool_, place: int) -> slice:
     """Return the run of true flags around a place, beginning on the grid of JPEG's blocks if it can."""
     gaps = np.flatnonzero(np.logical_not(flags))
     start = int(gaps[gaps < place].max(initial=-1)) + 1

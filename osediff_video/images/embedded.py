@@ -106,7 +106,7 @@ def read_dpi(opened: Image.Image) -> tuple[float, float] | None:
         return None  # Pillow assumes 72 dpi; that of EXIF is added later
     try:
         across, down = (float(value) for value in opened.info.get("dpi") or ())
-    except (TypeError, ValueError, ZeroDivisionError, OverflowError):
+    except TypeError, ValueError, ZeroDivisionError, OverflowError:
         return None
     return check_dpi(across, down)
 

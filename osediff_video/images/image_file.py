@@ -96,7 +96,7 @@ class ImageFile:
         """Return the part on which damage is estimated, since extended colours have no noise; None for all."""
         return cut_visible_part(self.image, self.alpha)
 
-    def with_image(self, image: ImageArray, alpha: Plane | None = None) -> "ImageFile":
+    def with_image(self, image: ImageArray, alpha: Plane | None = None) -> ImageFile:
         """Return the same file around a larger image; resolution and stated sizes grow. alpha: None is bicubic."""
         height, width = image.shape[:2]
         if alpha is None and self.alpha is not None:
@@ -106,14 +106,14 @@ class ImageFile:
         exif = self.exif and redraw_exif(self.exif, image, factors)
         return replace(self, image=image, alpha=alpha, metadata=metadata, exif=exif)
 
-    def in_srgb(self) -> "ImageFile":
+    def in_srgb(self) -> ImageFile:
         """Return the image converted to sRGB, without a profile, for what can carry none."""
         if self.icc is None:
             return self
         image = profiles.to_srgb(self.image, self.icc)
         return replace(self, image=image, icc=None, metadata=replace(self.metadata, colors=()))
 
-    def convert_colors(self) -> "ImageFile":
+    def convert_colors(self) -> ImageFile:
         """Return the image in sRGB and full range, for a format without colour tags."""
         color = self.color
         image = self.image if color.full_range else to_full_range(self.image)
@@ -122,7 +122,7 @@ class ImageFile:
         image = convert_picture(image, None, color, None)
         return replace(self, image=image, icc=None, metadata=replace(self.metadata, colors=()))
 
-    def convert(self, suffix: str, background: Background | Literal["auto"] | None) -> tuple["ImageFile", list[str]]:
+    def convert(self, suffix: str, background: Background | Literal["auto"] | None) -> tuple[ImageFile, list[str]]:
         """Return the image with the colours and the transparency that a format holds, and notes."""
         result = self
         notes = []
@@ -140,7 +140,7 @@ class ImageFile:
 
     def fitted(
         self, suffix: str, background: Background | Literal["auto"] | None = "auto"
-    ) -> tuple["ImageFile", list[str]]:
+    ) -> tuple[ImageFile, list[str]]:
         """Return what a file with this suffix can hold, and describe what is lost.
 
         background: for a frame, that of its video.

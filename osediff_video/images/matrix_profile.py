@@ -29,7 +29,7 @@ def to_srgb_by_matrix(image: ImageArray, icc: bytes) -> ImageArray | None:
         tags = read_tags(icc)
         columns = [read_xyz(tags[name]) for name in (b"rXYZ", b"gXYZ", b"bXYZ")]
         curves = [read_curve(tags[name]) for name in (b"rTRC", b"gTRC", b"bTRC")]
-    except (KeyError, struct.error, ValueError):
+    except KeyError, struct.error, ValueError:
         return None
     if b"A2B0" in tags:  # a table is the better description
         return None
@@ -45,7 +45,7 @@ def grey_levels(icc: bytes) -> NDArray[np.uint16] | None:
     """Return the level in sRGB of every code of a grey profile, (65536,); None for one that is not made of a curve."""
     try:
         linear = read_curve(read_tags(icc)[b"kTRC"])
-    except (KeyError, struct.error, ValueError):
+    except KeyError, struct.error, ValueError:
         return None
     return np.rint(encode_srgb(np.clip(linear, 0, 1).astype(np.float32)) * WHITE).astype(np.uint16)
 

@@ -56,7 +56,7 @@ class Metadata:
     resources: tuple[Resource, ...] = ()
     segments: tuple[Segment, ...] = ()
 
-    def resize(self, size: tuple[int, int], factors: tuple[float, float]) -> "Metadata":
+    def resize(self, size: tuple[int, int], factors: tuple[float, float]) -> Metadata:
         """Return it for a new width and height; the size on paper stays. factors: across and down."""
         return replace(
             self,
@@ -71,7 +71,7 @@ class Metadata:
             return photoshop.pack_resources([Resource(photoshop.IPTC, self.iptc), *self.resources])
         return photoshop.pack_resources(self.resources)
 
-    def fit(self, suffix: str) -> tuple["Metadata", list[Loss]]:
+    def fit(self, suffix: str) -> tuple[Metadata, list[Loss]]:
         """Return what a file with this suffix can hold, and what is lost."""
         result = self
         lost = [(name, "") for name in self.others]

@@ -8,18 +8,16 @@ import pickle
 import subprocess
 import sys
 from collections.abc import Callable
-from typing import TypeVar, cast
+from typing import cast
 
 from PIL import Image
 
 from image_core.device.own_process import configure_libraries
 
-T = TypeVar("T")
-
 PROGRAM = "import sys; sys.path[:] = sys.argv[1:]; from osediff_video.images.pixel_limit import serve; serve()"
 
 
-def read_without_pixel_limit(read: Callable[[bytes], T], data: bytes) -> T:
+def read_without_pixel_limit[T](read: Callable[[bytes], T], data: bytes) -> T:
     """Return `read(data)`, and raise what it raises. read: a module's function that checks the free memory itself."""
     try:
         return read(data)
@@ -27,7 +25,7 @@ def read_without_pixel_limit(read: Callable[[bytes], T], data: bytes) -> T:
         return read_in_child(read, data)
 
 
-def read_in_child(read: Callable[[bytes], T], data: bytes) -> T:
+def read_in_child[T](read: Callable[[bytes], T], data: bytes) -> T:
     command = [sys.executable, "-c", PROGRAM, *map(str, sys.path)]
     child = subprocess.run(command, input=pickle.dumps((read, data)), capture_output=True, check=False)
     if child.returncode:

@@ -23,7 +23,7 @@ def space_of(icc: bytes) -> str | None:
     """Return the colour space a profile describes: "RGB", "GRAY", "CMYK", "Lab"; None for what is no profile."""
     try:
         return str(ImageCms.ImageCmsProfile(io.BytesIO(icc)).profile.xcolor_space).strip()
-    except (OSError, ValueError, ImageCms.PyCMSError):
+    except OSError, ValueError, ImageCms.PyCMSError:
         return None
 
 

@@ -35,7 +35,7 @@ def read_file_sampling(data: bytes) -> Sampling:
     try:
         with Image.open(io.BytesIO(data)) as opened:
             return read_sampling(opened, data)
-    except (OSError, ValueError, SyntaxError, Image.DecompressionBombError):  # a frame that Pillow does not open
+    except OSError, ValueError, SyntaxError, Image.DecompressionBombError:  # a frame that Pillow does not open
         return "lossless"
 
 

@@ -78,8 +78,8 @@ def read_plane(file: TiffBlock, dtype: str, plane: int, planes: int) -> NDArray[
     predictor = file.get_integer("main", PREDICTOR) if file.get_integer("main", COMPRESSION) in PREDICTED else 1
     order = file.order
     if predictor == FLOAT_DIFFERENCES:  # of bytes, which are grouped by significance (Adobe's technical note 3)
-        rows = rows.reshape(len(rows), -1, channels).cumsum(axis=1, dtype=np.uint8)
-        rows = np.ascontiguousarray(rows.reshape(len(rows), sample_bytes, -1).swapaxes(1, 2))
+        summed = rows.reshape(len(rows), -1, channels).cumsum(axis=1, dtype=np.uint8)
+        rows = np.ascontiguousarray(summed.reshape(len(rows), sample_bytes, -1).swapaxes(1, 2))
         order = ">"
     words = rows.view(f"{order}u{sample_bytes}").reshape(len(rows), tile_width, channels).astype(f"u{sample_bytes}")
     if predictor == DIFFERENCES:

@@ -59,7 +59,7 @@ class Content:
             return self.signature == compute_signature(paths)
         return bool(self.size)
 
-    def with_date_of(self, paths: Sequence[Path]) -> "Content":
+    def with_date_of(self, paths: Sequence[Path]) -> Content:
         """Return it as matching files are now, so that they need not be hashed again. Raises OSError."""
         now = sample_content(files_of(paths))
         return replace(self, size=now.size, modified_ns=now.modified_ns, sample=now.sample)

@@ -3,12 +3,9 @@
 import time
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
-from typing import TypeVar
 
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.planning.plan import VideoPlan
-
-T = TypeVar("T")
 
 X264_THREADS_WITH_GPU = "16"
 """A fixed number, since it decides bits. The usual four keep up with a model on a CPU, and take less memory."""
@@ -41,7 +38,7 @@ def could_use_hardware(plan: VideoPlan, is_on_gpu: bool) -> bool:
     return is_on_gpu and plan.encoding.codec is None and plan.encoder.codec in ("libx264", "libx265")
 
 
-def with_encoder_hint(
+def with_encoder_hint[T](
     frames: Iterable[T], report: Callable[[str], None], clock: Callable[[], float] = time.monotonic
 ) -> Iterator[T]:
     """Yield the frames to the encoder, and report once if it takes most of the time."""

@@ -84,5 +84,5 @@ def read_first_pass(folder: Path) -> FirstPass | None:
             tuple(amounts and Controls(*amounts) for amounts in values.get("damage", ())),
             tuple(map(parse_curves, values.get("curves", ()))),
         )
-    except (KeyError, TypeError, ValueError, OSError):
+    except KeyError, TypeError, ValueError, OSError:
         return None

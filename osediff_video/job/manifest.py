@@ -81,7 +81,7 @@ class Manifest:
         """Return what both a job and a finished result store of it."""
         return {"settings": self.settings, "computation": self.computation, "usual": sorted(set(self.usual))}
 
-    def changes(self, now: "Manifest", mixed: bool = False, upgraded: bool = False) -> list[str]:
+    def changes(self, now: Manifest, mixed: bool = False, upgraded: bool = False) -> list[str]:
         """Describe what differs in `now`, except what a resumed job takes over.
 
         mixed: what computes may differ. upgraded: its versions may.
@@ -90,7 +90,7 @@ class Manifest:
         free = TAKEN_OVER | (VERSIONS if upgraded else set())
         return settings + ([] if mixed else differences(self.computation, now.computation, free))
 
-    def changed_settings(self, now: "Manifest") -> list[tuple[str, Any, Any]]:
+    def changed_settings(self, now: Manifest) -> list[tuple[str, Any, Any]]:
         """Return the name, the former and the present value of each setting that differs and is not taken over."""
         before, after = flat(self.settings), flat(now.settings)
         changed = []
@@ -109,7 +109,7 @@ class Manifest:
                 changed.append((name, old, new))
         return changed
 
-    def left_to_preset(self, now: "Manifest") -> set[str]:
+    def left_to_preset(self, now: Manifest) -> set[str]:
         """Return the settings that both leave to the same bundled preset, which a release may have changed."""
         former = self.settings.get("from_preset")
         present = now.settings.get("from_preset")
@@ -125,12 +125,12 @@ class Manifest:
             return bool(values[name] == preset["settings"][name])
         return name not in values or name in self.usual
 
-    def has_older_kernel(self, now: "Manifest") -> bool:
+    def has_older_kernel(self, now: Manifest) -> bool:
         """Return whether the kernel was upgraded. In an updated checkout, the package's version may not show it."""
         old, new = (str(manifest.computation.get("kernel")).partition(" ")[0] for manifest in (self, now))
         return old.isdecimal() and new.isdecimal() and int(old) < int(new)
 
-    def is_of_another_release(self, now: "Manifest") -> bool:
+    def is_of_another_release(self, now: Manifest) -> bool:
         """Return whether all that differs was not for the user to say: facts of the source, or a model's weights."""
         changed = self.changed_settings(now)
         return bool(changed) and all(
@@ -140,12 +140,12 @@ class Manifest:
             for name, old, new in changed
         )
 
-    def upgrades(self, now: "Manifest") -> list[str]:
+    def upgrades(self, now: Manifest) -> list[str]:
         """Describe which versions differ in `now`, and what that does to the frames."""
         versions = differences(self.computation, now.computation, self.computation.keys() - VERSIONS)
         return [f"{version}: frames may differ from the finished ones in the last bit" for version in versions]
 
-    def with_bitrate_of(self, now: "Manifest") -> "Manifest":
+    def with_bitrate_of(self, now: Manifest) -> Manifest:
         """Return it with the bitrate and encoder options of `now`, where both have a bitrate and the same encoder.
 
         The segments of such a job are an intermediate that depends on neither.
@@ -157,7 +157,7 @@ class Manifest:
         usual = (*filterfalse(is_of_final_encode, self.usual), *filter(is_of_final_encode, now.usual))
         return replace(self, settings=before | {name: after[name] for name in ("bitrate", "options")}, usual=usual)
 
-    def completed(self, now: "Manifest") -> "Manifest":
+    def completed(self, now: Manifest) -> Manifest:
         """Return it with what was not recorded yet when it was written."""
         computation = now.computation | self.computation
         detected = self.detected or now.detected

@@ -50,7 +50,7 @@ def read_record(folder: Path, sources: Sequence[Path] = (), now: Manifest | None
         detected = values["detected"] and parse_detected(values["detected"])
         manifest = Manifest(values["settings"], values["computation"], tuple(values["usual"]), detected)
         return Record(Identity(**values["source"]), values["source_name"], manifest, values["program"], migration)
-    except (KeyError, TypeError, ValueError, AttributeError):
+    except KeyError, TypeError, ValueError, AttributeError:
         return None
 
 

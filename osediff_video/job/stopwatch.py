@@ -27,7 +27,7 @@ class Stopwatch:
         self.last_s = clock()
         self.last_cpu_s = cpu_clock()
 
-    def __enter__(self) -> "Stopwatch":
+    def __enter__(self) -> Stopwatch:
         self.thread.start()
         return self
 

@@ -194,7 +194,7 @@ def tagged_duration(tags: Mapping[str, str]) -> Fraction | None:
     parts = words.split(":")
     try:
         numbers = [Fraction(part) for part in parts]
-    except (ValueError, ZeroDivisionError):
+    except ValueError, ZeroDivisionError:
         return None
     return numbers[0] * 3600 + numbers[1] * 60 + numbers[2] if len(numbers) == 3 and len(words) < 40 else None
 

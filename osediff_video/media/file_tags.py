@@ -97,7 +97,7 @@ def missing_tags(tags: dict[str, str], container_format: str) -> list[str]:
         written.seek(0)
         with av.open(written) as result:
             kept = {key.lower() for key in result.metadata}
-    except (av.FFmpegError, ValueError):
+    except av.FFmpegError, ValueError:
         return sorted(tags)
     return sorted(key for key in tags if key.lower() not in kept)
 

@@ -34,7 +34,7 @@ def gif_tags(path: Path) -> GifTags:
                 return GifTags(ONCE if loop is None else int(loop), comment if isinstance(comment, bytes) else b"")
             if kind in ("PNG", "WEBP"):  # these count the first time too
                 return GifTags({0: ENDLESS, 1: ONCE}.get(int(loop or 0), int(loop or 0) - 1))
-    except (OSError, ValueError, UnidentifiedImageError, Image.DecompressionBombError):
+    except OSError, ValueError, UnidentifiedImageError, Image.DecompressionBombError:
         pass
     return GifTags()
 

@@ -117,7 +117,7 @@ class SubtitleMover(StreamCopy):
     def convert(self, packet: Packet) -> list[Packet]:
         try:
             data = self.mover(bytes(packet))
-        except (IndexError, ValueError, struct.error):
+        except IndexError, ValueError, struct.error:
             self.unreadable += 1
             return []
         return super().convert(with_data(packet, data)) if data else []

@@ -321,7 +321,7 @@ def accepts(container_format: str, stream: Stream) -> bool:
             if stream.type in ("audio", "data"):  # some headers are taken that no packet, or no end, may follow
                 mux_first_packet(trial, added, stream)
         return stream.type != "data" or is_readable(written, stream)
-    except (av.FFmpegError, ValueError, TypeError):
+    except av.FFmpegError, ValueError, TypeError:
         return False
 
 

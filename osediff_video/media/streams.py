@@ -165,7 +165,7 @@ class OtherStreams:
             self.put_in_order(packet)
             try:
                 self.output.mux_one(packet)
-            except (av.ArgumentError, av.InvalidDataError):
+            except av.ArgumentError, av.InvalidDataError:
                 self.lost += 1
             else:
                 if is_content(packet):
@@ -226,7 +226,7 @@ class OtherStreams:
             losses.append(f"{number_of('line', unreadable)} of subtitles could not be read: left out")
         return losses
 
-    def __enter__(self) -> "OtherStreams":
+    def __enter__(self) -> OtherStreams:
         return self
 
     def __exit__(self, *error: object) -> None:

@@ -80,7 +80,7 @@ class TiffBlock:
             raise ValueError("the TIFF is cut off or damaged")
 
     @classmethod
-    def view(cls, data: bytes | bytearray | FileBytes, main: int = 0) -> "TiffBlock":
+    def view(cls, data: bytes | bytearray | FileBytes, main: int = 0) -> TiffBlock:
         """Return a block that can only be read, without copying a whole file."""
         return cls(cast(bytearray, data), main)
 

@@ -6,9 +6,7 @@ No XML parser is involved: all other bytes stay as they are, in any encoding, an
 import re
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Concatenate, ParamSpec
-
-P = ParamSpec("P")
+from typing import Concatenate
 
 NAMESPACES = {
     "tiff": "http://ns.adobe.com/tiff/1.0/",
@@ -109,7 +107,7 @@ def to_utf8(xmp: bytes) -> bytes:
     return xmp.decode(codec).encode() if codec else xmp
 
 
-def in_any_encoding(change: Callable[Concatenate[bytes, P], bytes]) -> Callable[Concatenate[bytes, P], bytes]:
+def in_any_encoding[**P](change: Callable[Concatenate[bytes, P], bytes]) -> Callable[Concatenate[bytes, P], bytes]:
     """Let a function that changes UTF-8 packets take the other encodings too, which stay."""
 
     def change_packet(xmp: bytes, /, *args: P.args, **kwargs: P.kwargs) -> bytes:

@@ -45,7 +45,7 @@ class Table:
     missing: dict[str, str] = field(default_factory=dict)
     unpaired: list[str] = field(default_factory=list)
 
-    def only(self, names: Sequence[str]) -> "Table":
+    def only(self, names: Sequence[str]) -> Table:
         """Return the table with these scores alone, in this order."""
         rows = {file: {name: row[name] for name in names if name in row} for file, row in self.images.items()}
         means = {name: self.means[name] for name in names if name in self.means}

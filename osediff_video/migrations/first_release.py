@@ -19,7 +19,7 @@ def read_plain(path: Path) -> dict[str, Any] | None:
     try:
         values = json.loads(path.read_text(encoding="utf-8"))
         return values if isinstance(values, dict) and "seal" not in values else None
-    except (OSError, ValueError, RecursionError):
+    except OSError, ValueError, RecursionError:
         return None
 
 

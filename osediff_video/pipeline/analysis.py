@@ -32,7 +32,7 @@ class Marks(NamedTuple):
     curves: Curves | None = None
 
     @classmethod
-    def from_frame(cls, frame: Frame) -> "Marks":
+    def from_frame(cls, frame: Frame) -> Marks:
         return cls(frame.cut, frame.settings_index, frame.damage, frame.side.get(Curves))
 
     def mark_frame(self, frame: Frame) -> Frame:
@@ -62,7 +62,7 @@ class Analysis:
         bookmarks: Bookmarks,
         clock: Clock | None = None,
         on_cut: Callable[[int], None] = lambda _: None,
-    ) -> Generator[Frame, None, None]:
+    ) -> Generator[Frame]:
         """Yield the frames from number `first` on, with `index`, `cut`, `settings_index` and `damage` set.
 
         start: the segment boundary that `first` is the context of. clock: is told when live frames arrive.
@@ -91,7 +91,7 @@ class Analysis:
             yield from islice(marked, first - begin, None)
 
 
-def prepare_frames(frames: Generator[Frame, None, None], begin: int) -> Iterator[Frame]:
+def prepare_frames(frames: Generator[Frame], begin: int) -> Iterator[Frame]:
     """Number the frames, and fill transparent pixels with the nearest visible colours, so that no others bleed in."""
     with closing(frames):
         for index, frame in enumerate(frames, begin):
@@ -99,7 +99,7 @@ def prepare_frames(frames: Generator[Frame, None, None], begin: int) -> Iterator
             yield replace(frame, pixels=pixels, index=index)
 
 
-def prefetch_frames(frames: Iterable[Frame], plan: VideoPlan) -> Generator[Frame, None, None]:
+def prefetch_frames(frames: Iterable[Frame], plan: VideoPlan) -> Generator[Frame]:
     """Decode frames in a thread of their own. Raises StageHangsError."""
     info = plan.info
     frame_bytes = info.height * info.width * (4 if info.alpha else 3) * (2 if info.bit_depth > 8 else 1)

@@ -3,7 +3,7 @@
 from collections import deque
 from collections.abc import Iterator
 from itertools import islice, takewhile
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 
 class InScene(Protocol):
@@ -11,10 +11,7 @@ class InScene(Protocol):
     def cut(self) -> bool: ...
 
 
-Item = TypeVar("Item", bound=InScene)
-
-
-class Lookahead(Generic[Item]):
+class Lookahead[Item: InScene]:
     """Iterate over frames or groups of them, and decode later ones only when they are asked for."""
 
     def __init__(self, items: Iterator[Item]) -> None:

@@ -5,7 +5,6 @@ from contextlib import ExitStack, closing
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import islice
-from typing import TypeVar
 
 from image_core.images import resize_bicubic, with_depth
 from image_core.upscalers.interface import Upscaler
@@ -20,8 +19,6 @@ from osediff_video.stage import Format, Stage, compute_output_format
 from osediff_video.stages.pace import Pace
 from osediff_video.types import Frame
 from osediff_video.warmup import NEVER, Driver, Link, Span
-
-T = TypeVar("T")
 
 Numbered = tuple[int, Frame]
 """A frame and the number of its segment."""
@@ -62,7 +59,7 @@ class Pipeline:
 
     def frames(
         self, start: int = 0, end: int | None = None, bookmarks: Bookmarks | None = None, for_encoder: bool = False
-    ) -> Generator[Numbered, None, None]:
+    ) -> Generator[Numbered]:
         """Yield the results of the source frames from number `start` to before `end`, which are segment boundaries.
 
         bookmarks: where decoding can begin for `start`; those of the following segments are added.
@@ -84,9 +81,7 @@ class Pipeline:
             for frame in stack.enter_context(closing(self.connect(needed, spans[1:], for_encoder))):
                 yield frame.index // plan.segment_frames, frame
 
-    def connect(
-        self, frames: Iterator[Frame], spans: Sequence[Span], for_encoder: bool
-    ) -> Generator[Frame, None, None]:
+    def connect(self, frames: Iterator[Frame], spans: Sequence[Span], for_encoder: bool) -> Generator[Frame]:
         """Connect the stages, with a thread and a queue between two where the device and the frame's size allow."""
         source = current = self.plan.source_format
         on_device = [number for number, stage in enumerate(self.stages) if stage.uses_device] or [0]
@@ -112,10 +107,10 @@ class Pipeline:
         result_bytes = count_picture_bytes(source, source.bit_depth) + count_picture_bytes(current, bit_depth)
         return self.enqueue(finished, result_bytes, MOST_FOR_ENCODER)
 
-    def enqueue(self, items: Iterator[T], item_bytes: int, most: int) -> Generator[T, None, None]:
+    def enqueue[T](self, items: Iterator[T], item_bytes: int, most: int) -> Generator[T]:
         """Compute items in a thread of their own, unless a queue has no room for one."""
 
-        def compute() -> Generator[T, None, None]:
+        def compute() -> Generator[T]:
             self.upscaler.workers.set_threads()  # the thread count decides how torch rounds
             yield from items
 
@@ -133,7 +128,7 @@ def count_picture_bytes(picture: Format, bit_depth: int = 16) -> int:
     return picture.height * picture.width * 3 * (2 if bit_depth > 8 else 1)
 
 
-def map_and_close(work: Callable[..., T], items: Iterable[object]) -> Generator[T, None, None]:
+def map_and_close[T](work: Callable[..., T], items: Iterable[object]) -> Generator[T]:
     """Do as `map`, and close a generator of items when this is closed."""
     try:
         yield from map(work, items)

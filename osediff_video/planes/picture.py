@@ -131,7 +131,7 @@ class Picture(Unrounded):
         row = get_conversion(color, own, color, max(bit_depth, own))[index]
         return float(row[index] * get_unit(self.planes)), float(row[3])
 
-    def correct(self, compare: Compare) -> "Picture":
+    def correct(self, compare: Compare) -> Picture:
         if self.doubled is None or not self.model.restores:
             return self  # the network for clean sources removes no noise, and `patterns` bounds what it adds
         luma, chroma = convert_for_network(self.planes)

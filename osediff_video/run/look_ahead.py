@@ -20,7 +20,7 @@ def survey_segments(
     bookmark: Bookmark | None = None,
     on_cut: Callable[[int], None] = lambda _: None,
     is_stopped: Callable[[], bool] = lambda: False,
-) -> Generator[SegmentRun, None, None]:
+) -> Generator[SegmentRun]:
     """Yield each segment from `first` on, as soon as its context, its frames and its lookahead are marked."""
     length = pipeline.plan.segment_frames
     start = first * length

@@ -120,7 +120,7 @@ def is_unrelated(early: NDArray[np.float32], late: NDArray[np.float32]) -> bool:
 
 def compare_structures(before: NDArray[np.uint8], after: NDArray[np.uint8], pan: tuple[int, int]) -> Difference:
     """Compare along the optical flow. pan: a first guess of it, right and down."""
-    before = np.roll(before, np.negative(pan), (1, 0))
+    before = np.roll(before, (-pan[0], -pan[1]), (1, 0))
     flow = estimate_flow(after, before)
     warped = warp(before, cv2.merge(list(flow)), cv2.INTER_LINEAR)
     right, down = np.median(flow[:, ::6, ::6], axis=(1, 2)) + pan

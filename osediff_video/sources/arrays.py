@@ -4,20 +4,21 @@ import math
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from fractions import Fraction
-from typing import Generic, cast
+from typing import cast
 
 import numpy as np
+from PIL import Image
 
 from image_core.errors import MediaError
 from image_core.images import ImageArray
 from osediff_video.files.suffixes import PIPE
 from osediff_video.images.hdr_stills import SRGB_TAGS
-from osediff_video.images.held import Held, give_image, take_image
+from osediff_video.images.held import give_image, take_image
 from osediff_video.images.image_file import ImageFile
 from osediff_video.types import Bookmark, Faults, Frame, Plane, VideoInfo
 
 
-class ArraySource(Generic[Held]):
+class ArraySource[Held: (ImageArray, Image.Image)]:
     """Read arrays or PIL images, all of one size and type, one tick of the time base each.
 
     They come once, as from a pipe, so that an endless generator can be upscaled in bounded memory.

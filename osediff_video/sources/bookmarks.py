@@ -28,7 +28,7 @@ class Bookmarks:
         known = self.known
         return known if known is not None and known.position <= self.position(first) else None
 
-    def frames(self, source: Source, begin: int, bookmark: Bookmark | None) -> Generator[Frame, None, None]:
+    def frames(self, source: Source, begin: int, bookmark: Bookmark | None) -> Generator[Frame]:
         """Yield the frames of `source` from number `begin` on, and set bookmarks on the way.
 
         None is set in a source that had faults until there: what they shifted would not be known again.

@@ -53,7 +53,7 @@ def identify(sources: Sequence[Path]) -> Identity:
     return Identity(stamp, digest.hexdigest())
 
 
-def identify_beside(sources: Sequence[Path]) -> "Future[Identity]":
+def identify_beside(sources: Sequence[Path]) -> Future[Identity]:
     """Run `identify` in a thread of its own, which reads while others work and keeps no program alive."""
     result: Future[Identity] = Future()
 

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
-from typing import Literal, TypeVar
+from typing import Literal
 
 from image_core.errors import MediaError, ReadError
 from image_core.options.arguments import check_arguments
@@ -16,7 +16,6 @@ from osediff_video.files.suffixes import HEIC_IMAGES, IMAGES, UNREADABLE_IMAGES,
 from osediff_video.files.system_files import is_litter
 
 Kind = Literal["image", "video", "unreadable", "other"]
-Named = TypeVar("Named", str, Path)
 
 MORE_IMAGES = (".jif", ".ico", ".pcx", ".dib", ".j2k", ".j2c", ".jpx", ".jpf", ".sgi", ".mpo")
 MORE_VIDEOS = (
@@ -126,7 +125,7 @@ def is_ignored(path: Path) -> bool:
     return False
 
 
-def without_litter(named: list[Named]) -> list[Named]:
+def without_litter[Named: (str, Path)](named: list[Named]) -> list[Named]:
     """Return the sources without the files of a file manager that a * has matched, unless nothing else is named."""
     return [path for path in named if not is_litter(Path(path).name)] or named
 

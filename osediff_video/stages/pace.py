@@ -61,7 +61,7 @@ class Clock:
         self._due: dict[int, float] = {}
         self._predicted: dict[int, float] = {}
 
-    def arriving(self, frames: Generator[Frame, None, None], time_base: Fraction) -> Generator[Frame, None, None]:
+    def arriving(self, frames: Generator[Frame], time_base: Fraction) -> Generator[Frame]:
         """Yield the frames, and note when each is due."""
         before: tuple[float, float] | None = None
         with closing(frames):

@@ -201,7 +201,7 @@ class Faults:
             sentences.append(f"the video ends early: {self.cut_short}")
         return "; ".join(sentences)
 
-    def __add__(self, other: "Faults") -> "Faults":
+    def __add__(self, other: Faults) -> Faults:
         """Combine the faults of two sources that are shown in one."""
         unread = [faults.unread_s for faults in (self, other) if faults.cut_short]
         return Faults(

@@ -39,7 +39,7 @@ class Unrounded:
         """Do as `Frame.quantize`."""
         raise NotImplementedError
 
-    def correct(self, compare: Compare) -> "Unrounded | None":  # noqa: ARG002
+    def correct(self, compare: Compare) -> Unrounded | None:  # noqa: ARG002
         """Apply the fidelity guard without a conversion at the output's size; None if it cannot."""
         return None
 
@@ -144,7 +144,7 @@ class Frame:
         return height, width
 
     @property
-    def source(self) -> "Frame":
+    def source(self) -> Frame:
         """Return the frame as it was decoded."""
         return replace(self, pixels=self.original, side={})
 
@@ -158,7 +158,7 @@ class Frame:
         """Return the picture as RGB (H, W, 3) from 0 to 1."""
         return self.image * np.float32(1 / get_white(self.image))
 
-    def with_values(self, values: NDArray[Any]) -> "Frame":
+    def with_values(self, values: NDArray[Any]) -> Frame:
         """Return the frame with another picture: RGB (H, W, 3), clipped to 0 to 1. Raises ValueError."""
         if values.ndim != 3 or values.shape[2] != 3 or values.dtype.kind != "f":
             raise ValueError(f"expected RGB (H, W, 3) of floats from 0 to 1, got {values.shape} of {values.dtype}")
@@ -166,7 +166,7 @@ class Frame:
             raise ValueError("expected finite values, got NaN or infinity")
         return replace(self, image=scale_samples(np.asarray(values, np.float32), 65535, cv2.CV_16U))
 
-    def with_side(self, data: object) -> "Frame":
+    def with_side(self, data: object) -> Frame:
         """Return the frame with side data for later stages, in place of other data of that type."""
         return replace(self, side={**self.side, type(data): data})
 

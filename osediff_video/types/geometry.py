@@ -1,12 +1,10 @@
 """Crop and rotate coded frames as the container asks."""
 
 from dataclasses import dataclass
-from typing import Any, NamedTuple, TypeVar, cast
+from typing import Any, NamedTuple, cast
 
 import numpy as np
 from numpy.typing import NDArray
-
-Pixels = TypeVar("Pixels", bound=NDArray[Any])
 
 
 @dataclass(frozen=True)
@@ -17,7 +15,7 @@ class Orientation:
     mirror_x: bool = False
     mirror_y: bool = False
 
-    def __call__(self, image: Pixels) -> Pixels:
+    def __call__[Pixels: NDArray[Any]](self, image: Pixels) -> Pixels:
         """Return the image upright and contiguous in memory. image: (H, W) or (H, W, C)."""
         if not (self.transpose or self.mirror_x or self.mirror_y):
             return image
@@ -37,7 +35,7 @@ class Crop:
     right: int = 0
     bottom: int = 0
 
-    def __call__(self, image: Pixels) -> Pixels:
+    def __call__[Pixels: NDArray[Any]](self, image: Pixels) -> Pixels:
         """Return what is shown of an image, contiguous in memory. image: (H, W) or (H, W, C)."""
         if self == Crop():
             return image
@@ -45,10 +43,10 @@ class Crop:
         shown = image[self.top : height - self.bottom, self.left : width - self.right]
         return cast(Pixels, np.ascontiguousarray(shown))
 
-    def __add__(self, other: "Crop") -> "Crop":
+    def __add__(self, other: Crop) -> Crop:
         return Crop(self.left + other.left, self.top + other.top, self.right + other.right, self.bottom + other.bottom)
 
-    def before(self, orientation: Orientation) -> "Crop":
+    def before(self, orientation: Orientation) -> Crop:
         """Return the margins of an upright image as they lie in the coded one."""
         left, right = (self.right, self.left) if orientation.mirror_x else (self.left, self.right)
         top, bottom = (self.bottom, self.top) if orientation.mirror_y else (self.top, self.bottom)
@@ -78,7 +76,7 @@ class Window:
     def __str__(self) -> str:
         return f"{self.size[0]}x{self.size[1]}+{self.margins.left}+{self.margins.top}"
 
-    def on(self, width: int, height: int) -> "Window":
+    def on(self, width: int, height: int) -> Window:
         """Return the same part of a canvas of another size that is stretched over the picture."""
         x, y, edges = width / self.width, height / self.height, self.margins
         return Window(

@@ -3,7 +3,7 @@
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from functools import cache, lru_cache
+from functools import cache, cached_property, lru_cache
 from typing import Any, NamedTuple, cast
 
 import cv2
@@ -61,7 +61,7 @@ class Planes:
         color: ColorTags,
         subsampling: tuple[int, int] = (2, 2),
         siting: tuple[float, float] = LEFT,
-    ) -> "Planes":
+    ) -> Planes:
         """Convert RGB (H, W, 3), uint8 or uint16, to planes of this description."""
         matrix = get_conversion(FULL_RGB, 8 * image.itemsize, color, bit_depth)
         y, u, v = transform(cv2.split(image), FULL, matrix, Grid(subsampling, siting), bit_depth)
@@ -71,14 +71,12 @@ class Planes:
     def grid(self) -> Grid:
         return Grid(self.subsampling, self.siting)
 
-    @property
+    @cached_property
     def rgb(self) -> ImageArray:
         """Return the picture as RGB (H, W, 3), clipped; uint16 for more than 8 bits. Computed once."""
-        if "_rgb" not in vars(self):  # not `cached_property`, which locks all instances at once before Python 3.12
-            depth = 8 * self.y.itemsize
-            matrix = get_conversion(self.color, self.bit_depth, FULL_RGB, depth)
-            vars(self)["_rgb"] = cv2.merge(transform((self.y, self.u, self.v), self.grid, matrix, FULL, depth))
-        return cast(ImageArray, vars(self)["_rgb"])
+        depth = 8 * self.y.itemsize
+        matrix = get_conversion(self.color, self.bit_depth, FULL_RGB, depth)
+        return cast(ImageArray, cv2.merge(transform((self.y, self.u, self.v), self.grid, matrix, FULL, depth)))
 
     def unclipped_rgb(self) -> list[NDArray[np.float32]]:
         """Return red, green and blue, (H, W) each, with black at 0 and white at 1."""
@@ -87,13 +85,13 @@ class Planes:
 
     def converted(
         self, bit_depth: int, color: ColorTags, subsampling: tuple[int, int], siting: tuple[float, float]
-    ) -> "Planes":
+    ) -> Planes:
         """Return the picture in another depth, matrix, range or chroma grid; planes that need no change are shared."""
         matrix = get_conversion(self.color, self.bit_depth, color, bit_depth)
         y, u, v = transform((self.y, self.u, self.v), self.grid, matrix, Grid(subsampling, siting), bit_depth)
         return Planes(y, u, v, bit_depth, color, subsampling, siting)
 
-    def cropped(self, crop: Crop) -> "Planes":
+    def cropped(self, crop: Crop) -> Planes:
         """Return the visible part. Chroma is not resampled: an odd margin moves the siting."""
         if crop == UNCROPPED:
             return self
@@ -103,7 +101,7 @@ class Planes:
         u, v = (plane[np.ix_(rows, columns)] for plane in (self.u, self.v))
         return replace(self, y=y, u=u, v=v, siting=(left, top))
 
-    def oriented(self, orientation: Orientation) -> "Planes":
+    def oriented(self, orientation: Orientation) -> Planes:
         """Return the picture upright. Chroma is not resampled: subsampling and siting turn with it."""
         y, u, v = (orientation(plane) for plane in (self.y, self.u, self.v))
         order = -1 if orientation.transpose else 1

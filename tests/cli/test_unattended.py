@@ -43,7 +43,7 @@ def run(command):
 def test_results_count_as_finished_without_the_state_folder(command, other):
     try:
         os.setxattr("photos", "user.trial", b"1")
-    except (AttributeError, OSError):
+    except AttributeError, OSError:
         pytest.skip("no extended attributes here")
     write_video(Path("in.mkv"), [0, 512, 1024], size=(16, 16))
     assert run(command).exit_code == 0

@@ -20,7 +20,7 @@ def sign(folder: Path) -> None:
         values = json.loads(file.read_text())
         names = [name for name in values["files"] if (folder / name).is_file()]
         values["files"].update({name: sha256(folder / name) for name in names})
-    except (ValueError, TypeError, KeyError, AttributeError, RecursionError):
+    except ValueError, TypeError, KeyError, AttributeError, RecursionError:
         return
     file.write_text(json.dumps(values))
 

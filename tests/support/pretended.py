@@ -45,7 +45,7 @@ class Stream:
         self.copies: list[Callable[[], Any]] = []
         self.follows = False
 
-    def wait_stream(self, _: "Stream") -> None:
+    def wait_stream(self, _: Stream) -> None:
         self.follows = True
 
     def copy(self, target: Tensor, source: Tensor, done: Callable[[], Any]) -> None:

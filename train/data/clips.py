@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from operator import itemgetter
 from pathlib import Path
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import av
 import numpy as np
@@ -30,8 +30,6 @@ from osediff_video.media.reading.fields import TALLEST_SD
 from osediff_video.options.quoting import quote_argument
 from osediff_video.options.video import VideoOptions
 from osediff_video.sources.interlacing import choose_deinterlacer
-
-T = TypeVar("T")
 
 INDEXED = ("mov,mp4", "matroska")  # FFmpeg's names: containers where decord finds the frame it is asked for
 SHORT_FRAMES = 2000
@@ -165,7 +163,7 @@ def read_thumbnails(path: Path, numbers: range) -> list[NDArray[np.float32]]:
     return read_converted(index, numbers, reduce)
 
 
-def read_converted(index: Index, numbers: range, convert: Callable[[VideoFrame], T]) -> list[T]:
+def read_converted[T](index: Index, numbers: range, convert: Callable[[VideoFrame], T]) -> list[T]:
     """Return what `convert` makes of some frames. Raises MediaError.
 
     Decoding begins at the key frame before them; where seeking misses that, at an earlier one, or at the beginning.

@@ -65,6 +65,7 @@ def stripes(size: int, rng: Generator) -> Coverage:
     angle, bow = rng.uniform(0, np.pi), rng.normal() * 0.4 / size
     along, across = turned(x, y, angle)
     kind = rng.random()
+    distance: NDArray[np.floating]
     if kind < 0.25:
         centre = rng.uniform(-size, size, 2)
         distance = np.hypot(x - centre[0], y - centre[1])

@@ -74,7 +74,7 @@ def encode(clip: Clip, codec: str, options: dict[str, str]) -> list[Packet]:
     assert isinstance(encoder, VideoCodecContext)
     encoder.height, encoder.width, encoder.pix_fmt = clip.shape[1], clip.shape[2], "yuv420p"
     encoder.time_base, encoder.framerate, encoder.thread_count = Fraction(1, 25), Fraction(25), 1
-    encoder.options = options
+    encoder.options = {**options}
     convert, packets = ColorConverter(TAGS), []
     for number, image in enumerate(clip):
         frame = convert.from_rgb(image, "yuv420p")

@@ -8,7 +8,6 @@ from collections import OrderedDict
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TypeVar
 
 import numpy as np
 from numpy.random import Generator
@@ -30,8 +29,6 @@ MOST_BAD_SHARE = 0.5
 UNSAFE_TAIL = 4
 """A video that was cut without encoding may lack frames between its last ones."""
 
-T = TypeVar("T")
-Arrays = TypeVar("Arrays", bound=Sequence[ImageArray])
 log = logging.getLogger(__name__)
 
 
@@ -102,7 +99,7 @@ class Cache:
     def __reduce__(self) -> tuple[type, tuple[int]]:
         return Cache, (self.size_bytes,)  # another process begins with an empty one
 
-    def get(self, key: Hashable, load: Callable[[], Arrays]) -> Arrays:
+    def get[Arrays: Sequence[ImageArray]](self, key: Hashable, load: Callable[[], Arrays]) -> Arrays:
         if key in self.held:
             self.held.move_to_end(key)
             return self.held[key]  # type: ignore[return-value]
@@ -138,7 +135,7 @@ class Reader:
         if len(self.bad) > self.most_bad:
             raise self.describe_too_many(error) from error
 
-    def draw_usable(self, draw: Callable[[], T]) -> T:
+    def draw_usable[T](self, draw: Callable[[], T]) -> T:
         """Call `draw`, which chooses its files at random, until it meets no unusable one. Raises RecipeError.
 
         Known bad files are drawn like others: a video may be damaged in one place only, and a sample must not depend on

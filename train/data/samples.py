@@ -6,7 +6,7 @@ import signal
 from collections import abc
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import cv2
 import numpy as np
@@ -39,11 +39,10 @@ from train.settings.data import DataConfig
 
 HOLDOUT_SEED = 2026
 HELD_OUT_PX = 512
-Caption = TypeVar("Caption", str, list[str])
 log = logging.getLogger(__name__)
 
 
-class Sample(NamedTuple, Generic[Caption]):
+class Sample[Caption: (str, list[str])](NamedTuple):
     """Hold one sample.
 
     low: the low quality enlarged again, high: the truth, both (T, 3, crop, crop) in [-1, 1], T = 1 for images.
@@ -233,7 +232,7 @@ def training_batches(
     rank: int = 0,
     world: int = 1,
     pins: bool = False,
-) -> abc.Generator[Sample[list[str]], None, None]:
+) -> abc.Generator[Sample[list[str]]]:
     """Yield batches from step `first_step` on, in the order of the items: a resumed run reads what it would have read.
 
     Step s takes `batch * world` items from number s * batch * world on; process `rank` of `world` gets its share of

@@ -80,7 +80,7 @@ def read_plan(folder: Path, saved_steps: int) -> Plan:
     """
     try:
         plan = Plan(**json.loads((folder / PLAN).read_text("utf-8")))
-    except (FileNotFoundError, ValueError, TypeError):
+    except FileNotFoundError, ValueError, TypeError:
         return Plan(0 if (folder / COMPARISON).is_dir() else math.inf, saved_steps)
     return plan._replace(steps=max(plan.steps, saved_steps))
 

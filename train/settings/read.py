@@ -7,7 +7,7 @@ import sys
 import tomllib
 import typing
 from pathlib import Path
-from typing import Any, Literal, TypeVar
+from typing import Any, Literal
 
 from image_core.errors import RecipeError
 from image_core.storage.text import parse_toml, read_text
@@ -17,7 +17,6 @@ from train.settings.recipe import Recipe
 
 log = logging.getLogger(__name__)
 
-T = TypeVar("T")
 
 SHIPPED = Path(__file__).parents[1] / "recipes"
 DATA_SOURCES = {"data.folder", "data.lists", "data.clips"}
@@ -84,7 +83,7 @@ def _override(tables: dict[str, Any], override: str) -> None:
         raise RecipeError(f"--set {dotted}: {error}") from error
 
 
-def build(kind: type[T], table: Any, where: str) -> T:
+def build[T](kind: type[T], table: Any, where: str) -> T:
     """Build a dataclass from a table, and the dataclasses in it. Raises RecipeError for what does not fit."""
     if not isinstance(table, dict):
         raise RecipeError(f"{where} must be a table, got {table!r}")

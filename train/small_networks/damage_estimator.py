@@ -164,7 +164,7 @@ def learn(network: EstimatorNetwork, examples: Examples, steps: int) -> Estimato
         for group in optimizer.param_groups:
             group["lr"] = LEARNING_RATE * min((step + 1) / 50, 1 - step / steps)
         count = USED_PATCHES[step % len(USED_PATCHES)]
-        chosen = rng.integers(held_out, len(examples.controls), size=BATCH_PATCHES // count)
+        chosen = rng.integers(held_out, len(examples.controls), size=BATCH_PATCHES // count).tolist()
         estimates = network.train()(augmented(examples.patches[chosen], count, rng))
         optimizer.zero_grad()
         loss_of(estimates, examples.controls[chosen]).backward()

@@ -31,7 +31,7 @@ def add_dither(signal: Signal, rng: Generator) -> None:
     rgb = to_rgb(with_full_chroma(packed(signal.luma, signal.chroma))).astype(np.float32)
     height, width = rgb.shape[1:3]
     matrix = np.rot90(BAYER_8 if rng.random() < 0.8 else BAYER, int(rng.integers(4)))
-    matrix = np.roll(matrix, rng.integers(8, size=2), (0, 1))
+    matrix = np.roll(matrix, rng.integers(8, size=2).tolist(), (0, 1))
     thresholds = np.tile(matrix, (height // 4 + 1, width // 4 + 1))[:height, :width, None].astype(np.float32)
     if rng.random() < 0.5:
         steps = 255 / (np.array(PALETTES[rng.integers(len(PALETTES))], np.float32) - 1)

@@ -89,7 +89,8 @@ def train(name: str, samples: Sequence[np.ndarray], run: Path, steps: int) -> No
         for group in optimizer.param_groups:  # constant for the first third, so that a run can be extended
             group["lr"] = LEARNING_RATES[name] * min(step / 50, 1, 1.5 * (steps + 1 - step) / steps)
         rng = np.random.default_rng([1, step])
-        errors, _ = measure_errors(network, [samples[one] for one in rng.integers(held, len(samples), BATCH)], rng)
+        chosen = rng.integers(held, len(samples), BATCH).tolist()
+        errors, _ = measure_errors(network, [samples[one] for one in chosen], rng)
         optimizer.zero_grad()
         ((errors + FLOORS[name]) ** POWER).mean().backward()
         nn.utils.clip_grad_norm_(network.parameters(), 1.0)

@@ -90,7 +90,7 @@ def add_fast_motion(frames: Frames, rng: Generator) -> Frames:
     """Add what the flow cannot follow and the clips lack: balls and limbs, a running counter, a cut."""
     frames = frames[[0] * FRAMES] if rng.random() < 0.35 else frames
     for _ in range(rng.integers(2, 7)):
-        fill = np.roll(frames[0], rng.integers(HEIGHT, size=2), (0, 1))
+        fill = np.roll(frames[0], rng.integers(HEIGHT, size=2).tolist(), (0, 1))
         flat, share = to_yuv(np.full(fill.shape, draw_colour(rng), np.uint8)), rng.random()
         sprite = np.dstack([cv2.addWeighted(fill, share, flat, 1 - share, 0), np.zeros_like(fill[..., 0])])[:128, :128]
         axes = rng.integers(3, 60), rng.integers(2, 30)
@@ -155,7 +155,7 @@ def transcode_fields(frames: Sequence[VideoFrame], codec: str, rng: Generator) -
     assert isinstance(encoder, VideoCodecContext)
     encoder.height, encoder.width, encoder.pix_fmt = frames[0].height, frames[0].width, frames[0].format.name
     encoder.time_base, encoder.framerate, encoder.thread_count = Fraction(1001, 30000), Fraction(30000, 1001), 1
-    encoder.options = {"flags": "+ildct+ilme" if rng.random() < 0.9 else "0"} | {
+    options = {"flags": "+ildct+ilme" if rng.random() < 0.9 else "0"} | {
         "mpeg2video": {
             "qmin": quantizer,
             "qmax": quantizer,
@@ -164,6 +164,7 @@ def transcode_fields(frames: Sequence[VideoFrame], codec: str, rng: Generator) -
         },
         "libx264": {"crf": str(rng.integers(14, 29)), "preset": "faster"},
     }.get(codec, {})
+    encoder.options = {**options}
     packets = [packet for frame in (*frames, None) for packet in encoder.encode(frame)]
     return decode("h264" if codec == "libx264" else codec, packets)
 

@@ -145,7 +145,7 @@ def compute_loss(networks: Networks, batch: Batch, rng: np.random.Generator) -> 
 def draw_batch(samples: Sequence[dict[str, Array]], rng: np.random.Generator) -> Batch:
     """Crop random samples, more often where they are hard. The pictures stay whole, for the warp."""
     crops, most = [], np.array([WIDTH, HEIGHT]) // CELL_PX - CROP_CELLS
-    for number in rng.integers(len(samples), size=BATCH):
+    for number in rng.integers(len(samples), size=BATCH).tolist():
         one, corners = samples[number], rng.integers(-3, most + 4, (rng.integers(1, 5), 2)).clip(0, most)
         parts = [np.s_[y : y + CROP_CELLS, x : x + CROP_CELLS] for x, y in corners]
         best = int(np.argmax([one["interest"][part][4:-4, 4:-4].sum() for part in parts]))

@@ -57,7 +57,7 @@ def draw_batch(samples: Sequence[Sample], rng: Generator) -> tuple[Tensor, list[
     """Return patches and their samples. Raises RecipeError."""
     patches = []
     chosen = []
-    for number in rng.integers(len(samples), size=100 * BATCH):
+    for number in rng.integers(len(samples), size=100 * BATCH).tolist():
         if (drawn := draw_patches(samples[number].source, rng)) is not None:
             patches.append(drawn)
             chosen.append(samples[number])

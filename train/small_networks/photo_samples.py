@@ -140,7 +140,7 @@ def compress(signal: Signal, rng: Generator) -> None:
     if rng.random() < 0.12:
         signal.encode(*draw_generation(rng, rng.uniform(0.2, 1), is_old=False))
         return
-    top, left = rng.integers(8, size=2) * (rng.random() < 0.4)
+    top, left = map(int, rng.integers(8, size=2) * (rng.random() < 0.4))
     padded = np.pad(read_rgb(signal), [(top, 0), (left, 0), (0, 0)], "reflect")
     decoded = Signal(to_yuv(jpeg(padded, (20, 97), rng)[top:, left:])[None])
     signal.luma = decoded.luma

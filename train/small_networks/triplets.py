@@ -279,7 +279,10 @@ def draw_overlay(frames: list[Array], rng: Generator) -> None:
 def degrade_frames(frames: list[Array], rng: Generator) -> list[Array]:
     """Vary contrast, saturation and sharpness; give the outer frames flicker, noise and compression."""
     gain, saturation = rng.uniform(0.6, 1.2), rng.choice([0, 0.6, 1, 1, 1, 1.4, -1, -1])
-    blur, noise, flicker, quality = (rng.choice(x) for x in ([0, 0, 0.7], [0, 0, 1, 3], [0, 0, 0, 1], [0, 0, 60, 85]))
+    blur = float(rng.choice([0, 0, 0.7]))
+    noise = int(rng.choice([0, 0, 1, 3]))
+    flicker = int(rng.choice([0, 0, 0, 1]))
+    quality = int(rng.choice([0, 0, 60, 85]))
     result = []
     for side, frame in enumerate(frames, -1):
         offsets = [side * flicker, 128 * (1 - saturation), 128 * (1 - saturation)]

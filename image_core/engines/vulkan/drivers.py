@@ -50,14 +50,14 @@ def find_manifests() -> Iterator[Path]:
 def find_library(manifest: Path) -> Path | None:
     try:
         return manifest.parent / str(json.loads(manifest.read_bytes())["ICD"]["library_path"])
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return None
 
 
 def stamp_file(path: Path) -> list[int] | None:
     try:
         status = path.stat()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     return [status.st_size, status.st_mtime_ns]
 

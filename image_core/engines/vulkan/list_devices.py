@@ -15,7 +15,7 @@ def list_devices() -> list[dict[str, Any]]:
             facts = ncnn.get_gpu_info(number)
             devices.append({"number": number, "name": facts.device_name(), "type": facts.type()})
         default = ncnn.get_default_gpu_index()
-    except (ImportError, AttributeError):
+    except ImportError, AttributeError:
         return []
     devices.sort(key=lambda device: (device["type"], device["number"] != default))
     if devices and (best := ncnn.get_gpu_device(devices[0]["number"])):  # some drivers crash only here

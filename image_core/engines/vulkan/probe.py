@@ -80,7 +80,7 @@ def run_probe() -> Probe:
     return Probe([], failure) if devices is None else Probe(devices)
 
 
-def wait_for_child(child: "subprocess.Popen[bytes]") -> str:
+def wait_for_child(child: subprocess.Popen[bytes]) -> str:
     """Wait until the child has ended, or end it. Returns what to report if it has left no answer."""
     try:
         return f"crashed ({describe_exit(child.wait(TIMEOUT_S))})"

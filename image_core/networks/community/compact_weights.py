@@ -25,7 +25,7 @@ class CompactState:
     architecture = COMPACT_ARCHITECTURE
     supports_half = True
 
-    def mix_with(self, other: "CompactState", share: float) -> "CompactState | None":
+    def mix_with(self, other: CompactState, share: float) -> CompactState | None:
         """Interpolate from another network, at 0, to this one; None if their shapes differ."""
         if list_shapes(other.arrays) != list_shapes(self.arrays):
             return None

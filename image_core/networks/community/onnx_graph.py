@@ -92,6 +92,6 @@ def convs_in(graph: Any) -> list[Conv]:
                 convs.append(Conv(*(to_array(stored[node.input[n]]).astype(np.float32) for n in (1, 2))))
             elif node.op_type == "PRelu":
                 convs[-1] = convs[-1]._replace(slopes=to_array(stored[node.input[1]]).astype(np.float32).ravel())
-    except (LookupError, TypeError, ValueError):
+    except LookupError, TypeError, ValueError:
         return []
     return convs

@@ -2,12 +2,9 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol
 
 from image_core.kernel.binding import Floats
-
-Features = TypeVar("Features", bound=Any)
-"""An array or a tensor, (1, channels, rows, columns)."""
 
 Doubled = tuple[Floats, Floats]
 """Luma and chroma at twice the size."""
@@ -45,14 +42,17 @@ class Doubler(Protocol):
         ...
 
 
-def in_tiles(
+def in_tiles[Features: Any](
     network: Callable[[Features], Features],
     features: Features,
     empty_like: Callable[[Features], Features],
     tile_px: int | None,
     reach: int,
 ) -> Features:
-    """Run the convolutions on tiles, each with a margin of `reach` cells, so that there is no seam."""
+    """Run the convolutions on tiles, each with a margin of `reach` cells, so that there is no seam.
+
+    features: an array or a tensor, (1, channels, rows, columns).
+    """
     rows, columns = features.shape[2:]
     if tile_px is None or 16 * rows * columns <= tile_px**2:
         return network(features)

@@ -33,7 +33,7 @@ class CompactWeights:
     shape: CompactShape
     arrays: dict[str, Floats]
 
-    def folded(self, controls: Controls) -> "CompactWeights":
+    def folded(self, controls: Controls) -> CompactWeights:
         """Return a restoration network's weights for fixed controls, which then cost nothing per frame."""
         # sums in float64 and without BLAS, so that every CPU rounds them to the same biases
         hidden = (self.arrays["controls.hidden.weight"] * (4 * np.array(controls) - 1)).sum(1)

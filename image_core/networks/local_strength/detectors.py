@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import numpy as np
+from numpy.typing import NDArray
 from safetensors.numpy import load_file
 
 from image_core.images import ImageArray, Values, compute_luma, peak
@@ -99,7 +100,7 @@ def scale_scores(detector: Detector, scores: Any) -> Values:
 
 
 def normalize(image: ImageArray) -> Values:
-    padded = np.pad(image, [(0, -side % CELL_PX) for side in image.shape[:2]] + [(0, 0)], "edge")
+    padded: NDArray[Any] = np.pad(image, [(0, -side % CELL_PX) for side in image.shape[:2]] + [(0, 0)], "edge")
     return np.multiply(padded, 2 / peak(image), dtype=np.float32) - 1
 
 

@@ -11,7 +11,7 @@ from image_core.storage.reading import WRONG_OFFSET, InputFile, describe_failure
 from osediff_video.media.demuxing.programme import Programme
 from osediff_video.media.demuxing.programme_view import ProgrammeView
 
-Server = Generator[Any, Any, None]
+Server = Generator[Any, Any]
 
 
 class Feed:

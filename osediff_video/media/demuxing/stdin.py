@@ -36,7 +36,7 @@ class Replay:
             self.past.clear()
         return fresh
 
-    def rewind(self) -> "Replay":
+    def rewind(self) -> Replay:
         """Return to the beginning. Raises MediaError when that is no longer buffered."""
         if self.overflowed:
             raise MediaError(f"standard input: more than {REMEMBERED_BYTES >> 20} MB had to be read to know what it is")

@@ -9,7 +9,7 @@ Fields are numbered in the order in which they are shown, two for each frame. Li
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import wraps
-from typing import Any, NamedTuple, TypeVar, cast
+from typing import Any, NamedTuple, cast
 
 import cv2
 import numpy as np
@@ -32,7 +32,6 @@ from osediff_video.media.interlace.measures import (
 )
 from osediff_video.media.interlace.pulldown import CYCLE, SPAN, Pulldown, find_pulldown
 
-T = TypeVar("T")
 NEAR = 5
 """Frames to each side that vote on the field order, and on the kind of a section."""
 REACH = NEAR + SPAN + 4
@@ -66,11 +65,11 @@ PULLED_DOWN = (Lean(1, 1), Lean(-1, 2), Lean(1, 2), Lean(-1, 1), Lean(0, 2))
 """The five fields of two frames of film, from a repeated one on."""
 
 
-def remembered(method: Callable[..., T]) -> Callable[..., T]:
+def remembered[T](method: Callable[..., T]) -> Callable[..., T]:
     """Keep the result of a method with the frame whose number is its first argument."""
 
     @wraps(method)
-    def lookup(self: "Evidence", number: int, *rest: Any) -> T:
+    def lookup(self: Evidence, number: int, *rest: Any) -> T:
         known, key = self.known[number], (method.__name__, *rest)
         if key not in known:
             known[key] = method(self, number, *rest)

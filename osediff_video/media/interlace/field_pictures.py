@@ -1,13 +1,12 @@
 """Weave the pictures of interlaced HEVC, each of which is one field, into frames."""
 
 from collections.abc import Iterable, Iterator
-from typing import Literal, TypeVar
+from typing import Literal
 
 from av.video.frame import VideoFrame
 
 from osediff_video.media.interlace.frames import buffer_arguments, chain, pulled, rows_of
 
-Time = TypeVar("Time")
 Parity = Literal["tff", "bff"]
 
 
@@ -20,7 +19,9 @@ def find_parity(picture: VideoFrame, codec: str) -> Parity | None:
     return "tff" if any(pulled(graph)) else "bff"
 
 
-def weave_pictures(pictures: Iterable[tuple[VideoFrame, Time]], first: Parity) -> Iterator[tuple[VideoFrame, Time]]:
+def weave_pictures[Time](
+    pictures: Iterable[tuple[VideoFrame, Time]], first: Parity
+) -> Iterator[tuple[VideoFrame, Time]]:
     """Yield a frame for each pair of fields, at the time of the first. A field without a partner is doubled."""
     held: tuple[VideoFrame, Time] | None = None
     for picture, time in pictures:

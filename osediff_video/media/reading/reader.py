@@ -97,7 +97,7 @@ class VideoSource:
         frames.close()
         yield from self.decoded(self.start_s, skip)
 
-    def decoded(self, start_s: Fraction | None, skip: int) -> Generator[Frame, None, None]:
+    def decoded(self, start_s: Fraction | None, skip: int) -> Generator[Frame]:
         """Yield the frames at and after `start_s` but for the first `skip`."""
         self.faults, self.jumps, self.aspects, self.stays_until = Faults(), [], Aspects(), None
         info, count, usual = self.info, 0, self.usual_ticks
@@ -199,7 +199,7 @@ class VideoSource:
 
     def decode(
         self, container: InputContainer, stream: VideoStream, start_s: Fraction | None = None, sought: bool = False
-    ) -> Generator[Timed, None, None]:
+    ) -> Generator[Timed]:
         """Yield frames in order of presentation, and for a packet that gives none the last good frame at its time.
 
         sought: reading does not begin at the start of the file, so that less than all of it can be expected.

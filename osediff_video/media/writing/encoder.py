@@ -118,7 +118,7 @@ class EncoderPlan:
         return Frame(image, frame.pts, frame.duration, frame.alpha)
 
     @property
-    def intermediate(self) -> "EncoderPlan":
+    def intermediate(self) -> EncoderPlan:
         """Return how segments are encoded: with a bitrate nearly lossless, since rate control needs the whole video."""
         if self.bitrate is None:
             return self

@@ -51,7 +51,7 @@ def export_folder(
 
 def write_frames(
     folder: Path, segments: list[Segment], plan: EncoderPlan, target: Path, kept: Sequence[str], sampling: Sampling
-) -> Generator[int, None, None]:
+) -> Generator[int]:
     """Yield the number of each frame once it is written. Raises as `export_folder`."""
 
     def write(numbered: tuple[int, tuple[VideoFrame, int]]) -> int:
@@ -73,9 +73,7 @@ def write_frames(
         ) from error
 
 
-def stored_frames(
-    folder: Path, segments: list[Segment], threads: int = 1
-) -> Generator[tuple[VideoFrame, int], None, None]:
+def stored_frames(folder: Path, segments: list[Segment], threads: int = 1) -> Generator[tuple[VideoFrame, int]]:
     """Yield every frame of lossless segments with its exact pts. Raises OSError, FFmpegError or OseDiffError."""
     for segment in segments:
         with open_container(segment.file(folder)) as container:

@@ -57,12 +57,12 @@ def dither(frames: Iterator[VideoFrame], palette: VideoFrame, plan: EncoderPlan)
 
 
 def dither_with_pillow(frames: Iterable[VideoFrame], palette: VideoFrame) -> Iterator[VideoFrame]:
-    colors = palette.to_ndarray(format="argb").reshape(256, 4)
+    colors = np.asarray(palette.to_ndarray(format="argb"), np.uint8).reshape(256, 4)
     holder = Image.new("P", (1, 1))
     holder.putpalette(colors[:, 1:].tobytes())
     for frame in frames:
         indices = np.asarray(frame.to_image().quantize(palette=holder))
-        dithered = VideoFrame.from_ndarray((indices, colors), "pal8")  # type: ignore[arg-type]
+        dithered = VideoFrame.from_ndarray((indices, colors), "pal8")
         dithered.pts = frame.pts
         yield dithered
 

@@ -105,7 +105,7 @@ def parse_segment(values: dict[str, Any]) -> Segment | None:
         damage = Controls(*values["damage"]) if values.get("damage") else None
         parsed = {"bookmark": bookmark, "damage": damage, "curves": parse_curves(values.get("curves"))}
         return Segment(**{**values, "order": tuple(values["order"]), **parsed})
-    except (KeyError, TypeError):
+    except KeyError, TypeError:
         return None
 
 

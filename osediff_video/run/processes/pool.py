@@ -136,7 +136,7 @@ class Pool:
                 send_message(answers, task)
         self.events.put((number, "" if has_ended else "it was killed, or the source cannot be read"))
 
-    def list_tasks(self) -> Generator[SegmentRun, None, None]:
+    def list_tasks(self) -> Generator[SegmentRun]:
         """Join the missing segments into tasks, while the video is being read."""
         finished = {segment.index for segment in self.job.segments}
         first = self.job.gaps()[0][0]

@@ -45,7 +45,7 @@ def send_message(pipe: IO[bytes], message: object) -> None:
     pipe.flush()
 
 
-def read_messages(pipe: IO[bytes], inbox: "queue.Queue[Any]") -> None:
+def read_messages(pipe: IO[bytes], inbox: queue.Queue[Any]) -> None:
     try:
         while True:
             inbox.put(pickle.load(pipe))

@@ -64,7 +64,7 @@ def smooth_face(window: Mapping[int, Mapping[int, Face]], number: int) -> Face:
     seen = {offset: faces[number] for offset, faces in window.items() if number in faces}
     nearest_gap = min((abs(offset) for offset in window if offset not in seen), default=FADE_FRAMES + 1)
     weight = np.mean([face.weight for face in seen.values()]) * nearest_gap / (FADE_FRAMES + 1)
-    offsets = np.array([offset for offset in seen if -offset in seen])  # a one-sided mean would lag
-    shares = np.exp(-0.5 * np.square(offsets / SMOOTHING_FRAMES))
-    landmarks = np.average([seen[offset].landmarks for offset in offsets], 0, shares)
+    offsets = [offset for offset in seen if -offset in seen]  # a one-sided mean would lag
+    shares = np.exp(-0.5 * np.square(np.array(offsets) / SMOOTHING_FRAMES))
+    landmarks = np.average(np.stack([seen[offset].landmarks for offset in offsets]), 0, shares)
     return replace(seen[0], landmarks=landmarks, weight=float(weight))

@@ -42,7 +42,8 @@ def measure_bar(lines: Floats) -> int:
     if levels.min() > BRIGHTEST_BAR:
         return 0
     # blanking may be darker than the bar within it
-    sizes = [measure_dark_lines(outer, level, ragged) for level in (levels.min(), levels[-1]) if level <= BRIGHTEST_BAR]
+    candidates = (float(levels.min()), float(levels[-1]))
+    sizes = [measure_dark_lines(outer, level, ragged) for level in candidates if level <= BRIGHTEST_BAR]
     return max(sizes)
 
 

@@ -7,7 +7,6 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
-from typing import Generic, TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
@@ -17,9 +16,6 @@ from osediff_video.stages.motion import get_movement
 from osediff_video.stages.pictures import get_showing
 from osediff_video.stages.source import replace_source_pixels
 from osediff_video.types import Frame
-
-S = TypeVar("S")
-T = TypeVar("T")
 
 USUAL_RATE = Fraction(25)
 
@@ -32,7 +28,7 @@ def count_frames(seconds: float, rate: Fraction) -> int:
 
 
 @dataclass(frozen=True)
-class Window(Generic[T]):
+class Window[T]:
     """Hold what is known of consecutive pictures of a scene. own: the present one's place. distances: from it."""
 
     items: list[T]
@@ -42,7 +38,7 @@ class Window(Generic[T]):
     def get(self, offset: int) -> T | None:
         return self.items[self.own + offset] if 0 <= self.own + offset < len(self.items) else None
 
-    def narrow(self, first: int, last: int) -> "Window[T]":
+    def narrow(self, first: int, last: int) -> Window[T]:
         """Return the pictures from one place to another, which include the present one."""
         return Window(self.items[first : last + 1], self.own - first, self.distances[first : last + 1])
 
@@ -75,7 +71,7 @@ def group_pictures(frames: Iterable[Frame], is_exact: bool = False) -> Iterator[
         yield held
 
 
-def map_windows(
+def map_windows[S, T](
     pictures: Iterable[tuple[list[Frame], S]],
     work: Callable[[Window[S]], T],
     before: int,

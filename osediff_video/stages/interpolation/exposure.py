@@ -18,10 +18,10 @@ class Exposure(NamedTuple):
     gain: float = 1.0
     offset: float = 0.0
 
-    def inverse(self) -> "Exposure":
+    def inverse(self) -> Exposure:
         return Exposure(1 / self.gain, -self.offset / self.gain)
 
-    def partly(self, share: float) -> "Exposure":
+    def partly(self, share: float) -> Exposure:
         return Exposure(1 + share * (self.gain - 1), share * self.offset)
 
     def applied(self, plane: Array, unit: float = 1.0, black: float = 0.0) -> Array:

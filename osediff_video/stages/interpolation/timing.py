@@ -7,7 +7,7 @@ from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from fractions import Fraction
 from itertools import chain, islice
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -23,8 +23,6 @@ from osediff_video.stages.interpolation.steps import Step, Window, is_moving, ma
 from osediff_video.stages.interpolation.transition import make_working_picture
 from osediff_video.stages.pictures import get_showing
 from osediff_video.types import Frame, Source
-
-T = TypeVar("T")
 
 BRIDGED_S, MOST_BRIDGED = 0.135, 6
 """Duplicates are bridged where a picture lasts at most so long, as in animation on threes, and so many frames."""
@@ -107,7 +105,7 @@ def measure_steps(
         previous_luma = luma
 
 
-def slide_window(items: Iterator[T], reach: int) -> Iterator[Mapping[int, T]]:
+def slide_window[T](items: Iterator[T], reach: int) -> Iterator[Mapping[int, T]]:
     """Yield for each item those around it, by their distance from it."""
     window = dict(enumerate(islice(items, reach), 1))
     while True:

@@ -81,7 +81,7 @@ class Detail(Stage):
                 if number % trim_frames == 0:
                     trim_heap()
 
-    def run_overlapped(self, batches: Iterator[Marked]) -> Generator[Frame, None, None]:
+    def run_overlapped(self, batches: Iterator[Marked]) -> Generator[Frame]:
         """Let the model compute in this thread, between one that prepares and one that finishes."""
         calls = map(self.make_call, join_idle_batches(batches, LONGEST_INTERVAL))
         with (
@@ -90,7 +90,7 @@ class Detail(Stage):
         ):
             yield from chain.from_iterable(finished)
 
-    def run_on_workers(self, batches: Iterator[Marked]) -> Generator[Frame, None, None]:
+    def run_on_workers(self, batches: Iterator[Marked]) -> Generator[Frame]:
         workers = self.model.workers.count
         pixels = self.size[0] * self.size[1]
         waiting = deque[tuple[Frame, Wait | None]]()

@@ -105,6 +105,6 @@ def is_written_to(path: Path) -> bool:
             fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_UNLCK)
     except BlockingIOError:  # no lease on what others write to
         return True
-    except (ImportError, AttributeError, OSError):
+    except ImportError, AttributeError, OSError:
         return False
     return False

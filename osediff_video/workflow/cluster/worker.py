@@ -113,7 +113,7 @@ class Worker:
         try:
             found = find_model(self.choice.model)
             return sha256(found.path / found.names[-1]) == digest
-        except (OseDiffError, OSError):
+        except OseDiffError, OSError:
             return False
 
     def load(self, bundle: dict[str, str] | None, prefilter: dict[str, str] | None = None) -> dict[str, Any]:

@@ -4,7 +4,6 @@ import threading
 from collections.abc import Callable, Collection, Iterator
 from itertools import zip_longest
 from pathlib import Path
-from typing import ParamSpec, TypeVar
 
 from image_core.device.processor import default_threads
 from image_core.errors import MediaError
@@ -19,9 +18,6 @@ from osediff_video.prefetch import parallel_map
 from osediff_video.shots.cuts import mark_cuts
 from osediff_video.sources.open import open_source
 from osediff_video.types import Frame
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 NETWORKS = threading.Lock()
 
@@ -81,7 +77,7 @@ def pair_frames(
         yield ours, theirs
 
 
-def one_at_a_time(network: Callable[P, T]) -> Callable[P, T]:
+def one_at_a_time[**P, T](network: Callable[P, T]) -> Callable[P, T]:
     """Return a network that threads take turns with: it uses all cores itself."""
 
     def call(*arguments: P.args, **named: P.kwargs) -> T:

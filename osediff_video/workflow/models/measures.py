@@ -83,9 +83,9 @@ def extract_detail(image: Values) -> Values:
 
 def compute_gradient(image: Values) -> Values:
     vertical, horizontal = np.gradient(compute_luma(image))
-    return np.hypot(vertical, horizontal)
+    return np.asarray(np.hypot(vertical, horizontal))
 
 
 def correlate(first: Values, second: Values) -> float:
     """Return the correlation of two planes whose means are about zero; 0 if one is flat."""
-    return float((first * second).mean() / max(first.std() * second.std(), 1e-3))
+    return float((first * second).mean() / max(float(first.std() * second.std()), 1e-3))

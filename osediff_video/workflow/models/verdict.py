@@ -102,5 +102,5 @@ def read_verdict(name: str) -> ModelVerdict | None:
             return None
         run_s = None if stored["run_s"] is None else float(stored["run_s"])
         return ModelVerdict(tuple(map(str, stored["problems"])), run_s, bool(stored["is_on_gpu"]))
-    except (CheckpointError, OSError, KeyError, TypeError, ValueError):
+    except CheckpointError, OSError, KeyError, TypeError, ValueError:
         return None

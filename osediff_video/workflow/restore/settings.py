@@ -5,7 +5,7 @@ import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from functools import cache, cached_property, lru_cache
-from typing import Any, TypeVar
+from typing import Any
 
 from image_core.models.catalogue import name_tier
 from image_core.options.upscale import UpscaleOptions
@@ -13,8 +13,6 @@ from osediff_video.options.encoding import Encoding
 from osediff_video.options.specs import option_specs
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.presets import Preset, read_preset
-
-Options = TypeVar("Options", UpscaleOptions, VideoOptions, Encoding)
 
 SPECS = {spec.name: spec for spec in option_specs()}
 DEFAULT_MODEL = "auto-crisp"  # unlike auto, it never takes a diffusion model that may change a likeness
@@ -47,7 +45,7 @@ class Settings:
         """Return the options that are left to the automatic choices."""
         return frozenset(name for name in SPECS if not self.names(name))
 
-    def complete(self, automatic: Mapping[str, Any], preset: str | None = None) -> "Settings":
+    def complete(self, automatic: Mapping[str, Any], preset: str | None = None) -> Settings:
         """Return the settings with automatic choices for whatever they leave open.
 
         preset: a bundled one, for use unless another was chosen. A user's own file then overrides it, as options do.
@@ -67,7 +65,7 @@ class Settings:
     def select_values(self, base: object) -> dict[str, Any]:
         return {name: value for name, value in self.values.items() if SPECS[name].owner is type(base)}
 
-    def apply_to(self, base: Options) -> Options:
+    def apply_to[Options: (UpscaleOptions, VideoOptions, Encoding)](self, base: Options) -> Options:
         own = self.select_values(base)
         if isinstance(base, Encoding):  # it holds a dict, so it is no key
             return replace(base, **own) if own else base

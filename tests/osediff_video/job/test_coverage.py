@@ -214,7 +214,7 @@ def test_no_real_file_has_a_gap(shared, folder, tmp_path):
             try:
                 plan = plan_video(Order(path, tmp_path / "out.mkv", 1, options=VideoOptions(**part)), room=False)
                 assert count_missing(plan) == 0, (path, part)
-            except (MediaError, OutputError):  # the refusals have tests of their own
+            except MediaError, OutputError:  # the refusals have tests of their own
                 continue
             checked += 1
     assert checked

@@ -48,7 +48,7 @@ def same(a, b):
 def test_a_copy_of_a_frame_converts_nothing_and_a_new_image_replaces_the_planes():
     planes = noise()
     frame = replace(Frame(planes=planes, pts=1), pts=2)
-    assert frame.planes is planes and frame.pts == 2 and "_rgb" not in vars(planes)
+    assert frame.planes is planes and frame.pts == 2 and "rgb" not in vars(planes)
     assert frame.image is replace(frame, cut=True).image
     painted = replace(frame, image=np.zeros((4, 4, 3), np.uint8))
     assert painted.planes is None and painted.image.shape == (4, 4, 3) and painted.pts == 2

@@ -99,7 +99,7 @@ def transcode_shot(shot: Yuv420, codec: str, options: dict[str, str]) -> Yuv420:
     assert isinstance(encoder, VideoCodecContext)
     encoder.height, encoder.width, encoder.pix_fmt = shot.shape[1] * 2 // 3, shot.shape[2], "yuv420p"
     encoder.time_base, encoder.framerate, encoder.thread_count = Fraction(1, 25), Fraction(25), 1
-    encoder.options = options
+    encoder.options = {**options}
     packets = []
     with keeping_priority():
         for number, planes in enumerate(shot):

@@ -104,7 +104,8 @@ def screen(photo: Rgb, fonts: Sequence[Path], rng: Generator) -> Rgb:
             if ruled:
                 pen.line((0, top, width, top), fill=ink)
         pen.rectangle((0, 0, width - 1, height - 1), outline=draw_colour(rng), width=int(rng.integers(1, 4)))
-        page.paste(window, tuple(rng.integers(-40, SIDE - 100, 2).tolist()))
+        x, y = rng.integers(-40, SIDE - 100, 2).tolist()
+        page.paste(window, (x, y))
     return np.asarray(page)
 
 

@@ -43,7 +43,7 @@ class Excerpt(NamedTuple):
     high: DeepClip
     low: DeepClip
 
-    def crop(self, top: int, left: int, height: int, width: int, scale: int) -> "Excerpt":
+    def crop(self, top: int, left: int, height: int, width: int, scale: int) -> Excerpt:
         """Return a part, which is given in pixels of the source."""
         high = self.high[:, scale * top : scale * (top + height), scale * left : scale * (left + width)]
         return Excerpt(high, self.low[:, top : top + height, left : left + width])

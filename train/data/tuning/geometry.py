@@ -44,10 +44,10 @@ class View(NamedTuple):
     luma: Plane
     mask: Plane
 
-    def resize(self, height: int, width: int) -> "View":
+    def resize(self, height: int, width: int) -> View:
         return View(*(resize_plane(plane, height, width) for plane in self))
 
-    def warp(self, edges: Edges, size: Sequence[int]) -> "View":
+    def warp(self, edges: Edges, size: Sequence[int] | NDArray[np.int64]) -> View:
         """Return the part between the edges, at a height and width."""
         starts, ends = edges.T * self.luma.shape
         steps = (ends - starts) / size
@@ -94,7 +94,7 @@ def is_plausible(edges: Edges) -> bool:
     return bool((shared >= LEAST_SHARE * np.maximum(1, np.diff(edges))).all())
 
 
-def prepare_band(view: View, size: Sequence[int]) -> View:
+def prepare_band(view: View, size: NDArray[np.int64]) -> View:
     luma, mask = view.resize(*size)
     band = blur(luma, FINE_SIGMA_PX) - blur(luma, COARSE_SIGMA_PX)
     kernel = np.ones((2 * MARGIN_PX + 1, 2 * MARGIN_PX + 1), np.uint8)

@@ -26,7 +26,7 @@ class Name(NamedTuple):
     stem: str
     is_video: bool
 
-    def list_shortened(self) -> list["Name"]:
+    def list_shortened(self) -> list[Name]:
         """Return the name without a scale's folder, and then without each possible suffix, the longest first."""
         folders = tuple(folder for folder in self.folders if not SCALE_FOLDER.fullmatch(folder))
         ends = [found.start() for found in SUFFIX_START.finditer(self.stem)]

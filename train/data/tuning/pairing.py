@@ -112,7 +112,7 @@ def check_pairs(
     partners: Sequence[tuple[Path, Path]], activity: Callable[[str], None]
 ) -> dict[Path, Pair | UnusableFileError]:
     """Check a random choice of the pairs. It depends on the files alone, so that a run can resume."""
-    shuffled = [partners[number] for number in np.random.default_rng(0).permutation(len(partners))]
+    shuffled = [partners[number] for number in np.random.default_rng(0).permutation(len(partners)).tolist()]
     outcomes: dict[Path, Pair | UnusableFileError] = {}
     work = 0.0
     threads = ThreadPoolExecutor(THREADS)

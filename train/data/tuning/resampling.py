@@ -31,14 +31,14 @@ class Span(NamedTuple):
         """Return where a place of the source is in the good file."""
         return self.start + (place - self.first) * self.factor
 
-    def narrow(self, first: int, end: int) -> "Span":
+    def narrow(self, first: int, end: int) -> Span:
         return Span(first, end, self.locate(first), self.locate(end))
 
-    def align(self, block_px: int) -> "Span":
+    def align(self, block_px: int) -> Span:
         """Return the part from the first multiple of `block_px` on."""
         return self.narrow(math.ceil(self.first / block_px) * block_px, self.end)
 
-    def limit_to(self, good_px: int) -> "Span":
+    def limit_to(self, good_px: int) -> Span:
         """Return the part that a good file of this length covers."""
         before = math.ceil(-self.start / self.factor - ROUNDING_PX)
         after = math.ceil((self.stop - good_px) / self.factor - ROUNDING_PX)
