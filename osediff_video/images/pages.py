@@ -1,5 +1,6 @@
 """Read and write the further pages of a TIFF file."""
 
+import io
 import struct
 from collections.abc import Iterable
 from pathlib import Path
@@ -49,6 +50,9 @@ def append_pages(path: Path, pages: Iterable[bytes]) -> None:
     """Add encoded TIFF files of one page each to a file. Raises OSError, RuntimeError or struct.error."""
     with path.open("r+b") as file:
         writer = AppendingTiffWriter(file)
-        for page in pages:
-            writer.write(page)
-            writer.newFrame()
+        try:
+            for page in pages:
+                writer.write(page)
+                writer.newFrame()
+        finally:
+            io.BytesIO.close(writer)  # left open, it would seek in the closed file when it is collected

@@ -310,10 +310,8 @@ def color_tags(frame: VideoFrame, rate: float, said: tuple[int, int, int] = (UNS
 
 
 def side_data(frame: VideoFrame, kind: SideData) -> bytes | None:
-    try:
-        return bytes(frame.side_data[kind])
-    except KeyError, ValueError:  # absent, or beside a kind that PyAV has no name for
-        return None
+    found = frame.side_data.get(kind)
+    return None if found is None else bytes(found)
 
 
 def display_matrix(frame: VideoFrame) -> tuple[int, ...] | None:

@@ -36,6 +36,9 @@ NAMES = {
     SideData.AMBIENT_VIEWING_ENVIRONMENT: "the ambient viewing environment (HDR)",
     SideData.ICC_PROFILE: "a colour profile (ICC)",
     SideData.AFD: "the active format description (AFD)",
+    SideData.EXIF: "the EXIF data of the frames",
+    SideData.LCEVC: "an enhancement layer (LCEVC)",
+    SideData.THREE_D_REFERENCE_DISPLAYS: "the description of 3D reference displays",
     SideData.DETECTION_BBOXES: "bounding boxes of detected objects",
 }
 """Side data of frames that means something to a viewer. Others describe an encoding, which ends with it."""

@@ -9,7 +9,6 @@ import av
 from image_core.errors import OutputError
 from osediff_video.media.container import reason
 from osediff_video.media.writing.encoder import EXTENDED, Encoder, EncoderPlan, add_video
-from osediff_video.media.writing.video_fields import VideoFields, reserve_fields, with_fields
 from osediff_video.types import Frame
 
 MUXER = {"matroska": "matroska", "nut": "nut", "y4m": "yuv4mpegpipe"}
@@ -18,30 +17,19 @@ MUXER = {"matroska": "matroska", "nut": "nut", "y4m": "yuv4mpegpipe"}
 class PipeOut:
     """Give FFmpeg standard output to write to; everything else printed there goes elsewhere."""
 
-    def __init__(self, plan: EncoderPlan, pipe_format: str) -> None:
-        self.plan, self.pipe_format, self.is_header = plan, pipe_format, True
+    def __init__(self) -> None:
         self.error: OSError | None = None
         self.waited_s = 0.0
 
     def write(self, data: bytes) -> int:
         began = time.monotonic()
         try:
-            sys.stdout.buffer.write(self.with_aspect(bytes(data)) if self.is_header else data)
+            sys.stdout.buffer.write(data)
         except OSError as error:
             self.error = error  # PyAV raises one of its own in its place
             raise
         self.waited_s += time.monotonic() - began
-        self.is_header = False
         return len(data)
-
-    def with_aspect(self, header: bytes) -> bytes:
-        """Return the header with the aspect ratio, which PyAV cannot pass to these muxers."""
-        ratio = self.plan.sample_aspect_ratio
-        if self.pipe_format == "matroska":
-            return with_fields(header, VideoFields(ratio * self.plan.width / self.plan.height))
-        if self.pipe_format == "y4m":
-            return header.replace(b" A0:0", f" A{ratio.numerator}:{ratio.denominator}".encode(), 1)
-        return header
 
 
 def write_pipe(
@@ -51,13 +39,12 @@ def write_pipe(
 
     waited: called with the position of each frame and the seconds that the reader took to accept it.
     """
-    count, muxer, pipe = 0, MUXER[pipe_format], PipeOut(plan, pipe_format)
+    count = 0
+    muxer = MUXER[pipe_format]
+    pipe = PipeOut()
     try:
         with av.open(pipe, "w", format=muxer, container_options=EXTENDED.get(muxer, {})) as container:
-            stream = add_video(container, plan)
-            if pipe_format == "matroska":
-                reserve_fields(stream, VideoFields())
-            encoder = Encoder(stream, plan)
+            encoder = Encoder(add_video(container, plan), plan)
             for count, frame in enumerate(frames, 1):
                 before_s = pipe.waited_s
                 container.mux(encoder.encode(frame))

@@ -1,8 +1,7 @@
 """Write the display aspect ratio and the 360° projection into a Matroska or WebM header.
 
-FFmpeg's muxer takes them from fields that PyAV cannot set, and VP9, AV1, FFV1 and ProRes have no other place for them.
-So the track's name reserves some bytes, which are exchanged for the elements once the header is written. No offset in
-the file moves.
+FFmpeg's muxer rounds the ratio in WebM, and takes the projection from a field that PyAV cannot set. So the track's
+name reserves some bytes, which are exchanged for the elements once the header is written. No offset in the file moves.
 """
 
 import zlib

@@ -36,7 +36,7 @@ def failure(result):
 
 
 def test_a_lost_aspect_ratio_is_caught(tmp_path, monkeypatch):
-    monkeypatch.setattr(assemble, "display_aspect", lambda *_: None)
+    monkeypatch.setattr(assemble, "display_aspect", lambda *_: Fraction(4, 3))
     result = copy(write_chart(tmp_path, Kind(aspect=Fraction(4, 3))), tmp_path / "out.webm", Encoding())
     assert "1.333 instead of 1.778" in failure(result)
 

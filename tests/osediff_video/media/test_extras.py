@@ -3,9 +3,11 @@
 import io
 from contextlib import nullcontext
 from fractions import Fraction
+from types import SimpleNamespace
 
 import av
 import pytest
+from av.sidedata.sidedata import Type as SideData
 from PIL import Image
 
 from image_core.errors import MediaError, OutputError
@@ -17,6 +19,7 @@ from osediff_video.media.side_data import (
     UNNAMED,
     captions_of,
     find_side_data,
+    frame_side_data,
     packet_side_data,
 )
 from osediff_video.media.stream_plan import plan_streams
@@ -115,8 +118,11 @@ def test_colours_that_dolby_vision_alone_knows_are_refused_before_work(tmp_path,
         assert DOLBY_VISION in open_source(source, VideoOptions())[0].info.extras
 
 
-def test_what_pyav_has_no_name_for_is_said(tmp_path):
-    """FFmpeg gives the EXIF of a JPEG as side data, and PyAV 18 does not name it."""
+def test_what_pyav_has_no_name_for_is_said():
+    assert frame_side_data(SimpleNamespace(side_data=[SideData(1000)])) == {UNNAMED}
+
+
+def test_the_exif_of_motion_jpeg_is_named(tmp_path):
     jpeg, exif, source = io.BytesIO(), Image.Exif(), tmp_path / "in.mkv"
     exif[0x010E] = "a description"
     Image.fromarray(sample_image(0)).save(jpeg, "JPEG", exif=exif)
@@ -128,7 +134,7 @@ def test_what_pyav_has_no_name_for_is_said(tmp_path):
         packet = av.Packet(jpeg.getvalue())
         packet.stream, packet.time_base, packet.pts, packet.dts = stream, Fraction(1, 25), 0, 0
         container.mux(packet)
-    assert find_side_data(source)[0] == (UNNAMED,)
+    assert find_side_data(source)[0] == ("the EXIF data of the frames",)
 
 
 def test_stereo_is_kept_by_matroska_and_named_elsewhere(tmp_path):

@@ -126,7 +126,7 @@ def test_any_factor_from_one_to_eight(tmp_path, scale):
 def interlaced(path):
     """A bar that moves between the two fields of every frame."""
     with av.open(str(path), "w") as output:
-        stream = output.add_stream("mpeg2video", rate=25, options={"flags": "+ilme+ildct", "qscale": "2"})
+        stream = output.add_stream("mpeg2video", rate=25, options={"flags": "+ilme+ildct"})
         stream.codec_context.width = 128
         stream.codec_context.height = 96
         stream.codec_context.pix_fmt = "yuv420p"

@@ -81,7 +81,8 @@ def write_source(path: Path, codec: str, seconds: int = 2, scatter_s: float = 0)
             frame = av.VideoFrame.from_ndarray(sample_image(number, 32, 32), "rgb24")
             frame.pts, frame.time_base = number, 1 / FPS
             packets += video.encode(frame)
-        for at in [*range(0, len(wave), 1024), None]:
+        flush = [] if name == "libmp3lame" else [None]  # PyAV's LAME fails at it
+        for at in [*range(0, len(wave), 1024), *flush]:
             for packet in audio.encode(None if at is None else audio_frame(wave[at : at + 1024], rate, at)):
                 if scatter_s:
                     packet.pts = packet.dts = packet.pts + round(draw.uniform(0, scatter_s) / packet.time_base)
