@@ -46,6 +46,8 @@ class StreamCopy:
         self.cut = WHOLE if stream.disposition & Disposition.attached_pic else cut  # a cover has no time
         self.last_dts: int | None = None
         self.awaits_keyframe = cut.start_s is not None and codec_name(stream) in WITH_SYNC_FRAMES
+        if cut.start_s and stream.type == "audio" and "opus" not in codec_name(stream):  # Opus needs it at any start
+            get_context(self.stream).initial_padding = 0  # the priming is cut away, and players would skip real sound
 
     def convert(self, packet: Packet) -> list[Packet]:
         if (

@@ -301,6 +301,9 @@ def plan_pipe(source: Source, order: Order, height: int, width: int, notes: Sequ
     if options.pipe_format == "y4m":
         encoder = replace(encoder, time_base=1 / encoder.rate)
         notes.append("y4m knows a frame rate but no times: a video of varying rate plays at its average")
+    if options.pipe_format == "nut" and encoder.color.full_range and not encoder.codec.startswith("libx26"):
+        lost = "the tag for full range is lost in NUT; --pipe-format matroska keeps it"
+        encoder = replace(encoder, notes=(*encoder.notes, lost), losses=(*encoder.losses, lost))
     notes += encoder.notes
     notes += try_encoder(encoder, muxer, encoding)
     unheld = list_animation_losses(source.info) if source.info.path.is_file() else []

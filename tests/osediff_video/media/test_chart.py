@@ -91,13 +91,21 @@ def test_pictures(tmp_path, source, output):
         assert seen.patches[8, 0] < 20  # this green of BT.2020 lies outside sRGB
 
 
-@pytest.mark.parametrize("pipe_format", ["matroska", "nut", "y4m"])
+@pytest.mark.parametrize("pipe_format", ["matroska", "y4m"])
 def test_pipes(tmp_path, monkeypatch, pipe_format):
     kind = replace(SOURCES[HARDEST], tags=(6, 2, 2))
     monkeypatch.setattr(sys, "stdout", io.TextIOWrapper(io.BytesIO()))
     copy(write_chart(tmp_path, kind), PIPE, Encoding(), scale=2, pipe_format=pipe_format)
     (tmp_path / "piped").write_bytes(sys.stdout.buffer.getvalue())
     check(look(tmp_path / "piped"), kind)
+
+
+def test_nut_keeps_the_aspect_ratio_and_says_that_it_loses_the_range(tmp_path, monkeypatch):
+    monkeypatch.setattr(sys, "stdout", io.TextIOWrapper(io.BytesIO()))
+    notes = copy(write_chart(tmp_path, SOURCES[HARDEST]), PIPE, Encoding(), pipe_format="nut").notes
+    with av.open(io.BytesIO(sys.stdout.buffer.getvalue())) as container:
+        assert container.streams.video[0].sample_aspect_ratio == Fraction(3, 2)
+    assert any("full range is lost" in note for note in notes)
 
 
 @pytest.mark.parametrize(("transfer", "white"), [(16, 148), (18, 191)])

@@ -56,11 +56,12 @@ def audio_frame(wave: np.ndarray, rate: int, pts: int) -> av.AudioFrame:
 def write_source(path: Path, codec: str, seconds: int = 2, scatter_s: float = 0) -> Path:
     """Write a video with noise that resembles itself at no other time. scatter_s: of the audio's timestamps."""
     name, _, rate_text = codec.partition(":")
-    if name in ("dca", "truehd"):  # PyAV has no encoder for them
+    if name in ("dca", "truehd", "libmp3lame"):  # PyAV has no working encoder for them
         if not shutil.which("ffmpeg"):
             pytest.skip("needs the ffmpeg program")
-        plain = write_source(path.with_name("plain.mkv"), "flac", seconds)
-        command = ["ffmpeg", "-v", "error", "-i", plain, "-c:v", "copy", "-c:a", name, "-strict", "-2", path]
+        plain = write_source(path.with_stem("plain"), "flac" if path.suffix == ".mkv" else "aac", seconds)
+        audio = ["-c:a", name, "-ar", rate_text or "48000", "-strict", "-2"]
+        command = ["ffmpeg", "-v", "error", "-i", plain, "-c:v", "copy", *audio, path]
         subprocess.run(command, check=True)
         return path
     rate, draw = int(rate_text or 48000), np.random.default_rng(0)
@@ -81,8 +82,7 @@ def write_source(path: Path, codec: str, seconds: int = 2, scatter_s: float = 0)
             frame = av.VideoFrame.from_ndarray(sample_image(number, 32, 32), "rgb24")
             frame.pts, frame.time_base = number, 1 / FPS
             packets += video.encode(frame)
-        flush = [] if name == "libmp3lame" else [None]  # PyAV's LAME fails at it
-        for at in [*range(0, len(wave), 1024), *flush]:
+        for at in [*range(0, len(wave), 1024), None]:
             for packet in audio.encode(None if at is None else audio_frame(wave[at : at + 1024], rate, at)):
                 if scatter_s:
                     packet.pts = packet.dts = packet.pts + round(draw.uniform(0, scatter_s) / packet.time_base)
