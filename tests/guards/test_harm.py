@@ -20,7 +20,7 @@ CASES = [
     ("blurred background", "lite-x2-small", 2),
     *(pytest.param(kind, "lite", 4, marks=pytest.mark.slow) for kind in KINDS if kind != "focus pull"),
 ]
-KNOWN_FAILURES = {("transition", "lite"): 0.025, ("resized combs", "lite"): 0.033}
+KNOWN_FAILURES = {("resized combs", "lite"): 0.033}
 """The ceiling of the share of blocks that lose 2 dB."""
 
 

@@ -207,9 +207,11 @@ def pretend(folder, module, file, **names):
     """A PYTHONPATH with which a library says something else of itself. file: of its module."""
     folder.mkdir()
     path = Path(sysconfig.get_path("purelib")) / file
-    lines = "\n".join(f"module.{name} = {value!r}" for name, value in names.items())
+    changed = folder / "pretended.py"
+    changed.write_text("\n".join([path.read_text(), *(f"{name} = {value!r}" for name, value in names.items())]))
     (folder / "sitecustomize.py").write_text(
-        f"import sys, types\nmodule = types.ModuleType({module!r})\n"
-        f"exec(open({str(path)!r}).read(), module.__dict__)\n{lines}\nsys.modules[{module!r}] = module\n"
+        "import importlib.util, sys, types\n"
+        f"spec = importlib.util.spec_from_file_location({module!r}, {str(changed)!r})\n"
+        "sys.meta_path.insert(0, types.SimpleNamespace(find_spec=lambda name, *_: spec if name == spec.name else None))"
     )
     return f"{folder}{os.pathsep}{ROOT}"
