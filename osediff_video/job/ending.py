@@ -10,7 +10,7 @@ from typing import Literal
 from image_core.errors import MediaError, OseDiffError, OutputError
 from osediff_video.files.placing import put_in_place, remove_leftovers
 from osediff_video.files.suffixes import is_photo, job_folder
-from osediff_video.files.target import TargetExistsError, check_replaceable, list_content, name_edited
+from osediff_video.files.target import IN_USE, TargetExistsError, check_replaceable, list_content, name_edited
 from osediff_video.images.image_file import ImageFile, writing_beside
 from osediff_video.job.content import describe_result
 from osediff_video.job.folder import discard_unfinished
@@ -128,6 +128,8 @@ def make_way(target: Path, new: ResultRecord) -> list[str]:
     try:
         kept = target.rename(name_edited(target))
     except OSError as error:
+        if isinstance(error, PermissionError) and os.name == "nt":
+            raise OutputError(f"{target}: {IN_USE}") from error
         raise OutputError(f"{target}: may hold edits, and cannot be moved aside ({error.strerror})") from error
     return [f"{KEPT[origin]} is kept as {kept.name}"]
 
