@@ -246,6 +246,7 @@ def test_a_slow_thread_leaves_its_share_to_the_others():
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="needs fork")
+@pytest.mark.filterwarnings("ignore:This process .* is multi-threaded")
 def test_a_forked_child_has_threads_of_its_own():
     binding = load_binding(Binding, pytest.fail)
     binding.threads = lambda: 2

@@ -2,6 +2,7 @@
 
 import errno
 import fcntl
+import gc
 import io
 import os
 import shutil
@@ -104,17 +105,25 @@ def test_no_packet_follows_a_lasting_read_error_or_an_interrupt(video, monkeypat
 
 @pytest.mark.skipif(not hasattr(signal, "setitimer"), reason="needs timers")
 def test_an_interrupt_is_never_lost_in_a_read(video):
-    """It may arrive at any instruction, also while FFmpeg calls back. PyAV itself can drop one at the end of a file."""
+    """It may arrive at any instruction, also while FFmpeg calls back.
+
+    PyAV itself can drop one at the end of a file and when a reader is collected, so neither happens here.
+    """
+    gc.collect()
+    gc.disable()
     before = signal.signal(signal.SIGALRM, signal.default_int_handler)
+    readers = []
     try:
         for delay_s in np.random.default_rng(0).uniform(1e-5, 2e-3, 40):
             with pytest.raises(KeyboardInterrupt), open_container(video) as container:
                 signal.setitimer(signal.ITIMER_REAL, delay_s)
                 for _ in range(1000):
                     container.seek(0)
-                    list(islice(readable_packets(container, [container.streams.video[0]]), 50))
+                    readers.append(readable_packets(container, [container.streams.video[0]]))
+                    list(islice(readers[-1], 50))
     finally:
         signal.signal(signal.SIGALRM, before)
+        gc.enable()
 
 
 @pytest.mark.parametrize("error", [OSError(errno.EIO, "Input/output error"), KeyboardInterrupt()], ids=repr)
