@@ -401,7 +401,8 @@ def test_a_folder_of_images_goes_on_and_its_results_are_no_sources(tmp_path, mon
     said = run(*words)
     assert "2 of 3 images" in said and "results of others" in said
     assert {path.name for path in tmp_path.iterdir()} == {"a.png", "b.png", "b.jpg"} | made
-    assert (tmp_path / "b.jpg_x2.png").stat() == kept
+    now = (tmp_path / "b.jpg_x2.png").stat()
+    assert (now.st_ino, now.st_mtime_ns) == (kept.st_ino, kept.st_mtime_ns)
     assert run(*words, "--json").count('"already_finished": true') == 3
     assert "other settings" in run(*words, "--strength", 0.5, code=1)
     (tmp_path / "a_x2.png").write_bytes(b"changed by hand")

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from filelock import Timeout
-from huggingface_hub import get_hf_file_metadata, hf_hub_url, is_offline_mode, try_to_load_from_cache
+from huggingface_hub import constants, get_hf_file_metadata, hf_hub_url, is_offline_mode, try_to_load_from_cache
 from huggingface_hub.errors import HTTPError
 from huggingface_hub.utils import build_hf_headers, tqdm
 from humanize import naturalsize
@@ -36,6 +36,9 @@ from image_core.storage.files import link_or_copy, refuse_stand_ins, sha256, wri
 from image_core.storage.json_file import read_object
 from image_core.storage.locks import make_lock
 from image_core.storage.permissions import create_folder
+
+MAX_TIMEOUT_S = 3600
+"""Some set HF_HUB_ETAG_TIMEOUT to years, which overflows the timer of a connection."""
 
 PAUSES_S = (1.0, 4.0)
 
@@ -178,12 +181,13 @@ class Fetcher:
         if link := download.links.get(path):
             return Transfer(link.url, link.size, is_zip=link.member_size is not None), digest
         http_client()  # reports a bad proxy setting before the library trips over it
+        timeout_s = min(constants.HF_HUB_ETAG_TIMEOUT, MAX_TIMEOUT_S)
         if "://" in source:
             url = f"{source}/{path}"
-            return Transfer(url, get_hf_file_metadata(url, token=False).size), digest
+            return Transfer(url, get_hf_file_metadata(url, token=False, timeout=timeout_s).size), digest
         repository, kind = parse_repository(source)
         url = hf_hub_url(repository, path, repo_type=kind, revision=download.revision, endpoint=self.endpoint)
-        facts = get_hf_file_metadata(url, endpoint=self.endpoint)
+        facts = get_hf_file_metadata(url, endpoint=self.endpoint, timeout=timeout_s)
         theirs = content_digest(facts)
         if digest and theirs and len(theirs) == len(digest) and theirs != digest:
             raise SourceError(f"offers another file (hash {theirs[:12]}..., expected {digest[:12]}...)")

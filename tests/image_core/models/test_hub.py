@@ -7,7 +7,6 @@ import shutil
 import subprocess
 import sys
 from dataclasses import replace
-from functools import partial
 
 import numpy as np
 import pytest
@@ -52,6 +51,11 @@ def whole(folder):
     assert (folder / "unet" / "big.safetensors").read_bytes() == CONTENT
     assert (folder / "config.json").read_text() == '{"a": 1}'
     assert not list(folder.rglob("*.part"))
+
+
+def test_a_timeout_of_years_does_not_stop_a_download(fetcher, monkeypatch):
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_ETAG_TIMEOUT", 1_500_000_000)
+    whole(fetcher.fetch(download("owner/first")))
 
 
 def test_files_come_once(fetcher, hub):
@@ -208,7 +212,7 @@ def test_a_busy_mirror_is_asked_last_but_not_given_up(fetcher, hub, monkeypatch)
 
 def test_a_slow_answer_is_waited_for_again_and_said(fetcher, hub, messages, monkeypatch):
     monkeypatch.setattr("image_core.models.download.hub.PAUSES_S", (0.01,))
-    monkeypatch.setattr(hub_module, "get_hf_file_metadata", partial(hub_module.get_hf_file_metadata, timeout=0.3))
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_ETAG_TIMEOUT", 0.3)
     hub.slow_s["config.json"] = 1.0
     with pytest.raises(DownloadError) as caught:
         fetcher.fetch(download("owner/first", files={"config.json": None}))

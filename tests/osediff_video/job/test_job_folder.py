@@ -322,7 +322,8 @@ def test_the_same_call_again_finds_its_result_finished(video, tmp_path):
     copy(source, target)
     written = target.stat()
     again = copy(source, target)
-    assert again.already_finished and again.frames == 60 and again.complete and target.stat() == written
+    assert again.already_finished and again.frames == 60 and again.complete
+    assert (target.stat().st_ino, target.stat().st_mtime_ns) == (written.st_ino, written.st_mtime_ns)
     assert copy(source, target, restart=True).already_finished  # in a batch, only what is unfinished starts over
     for other in ({"scale": 2}, {"temporal": "pixel"}):
         with pytest.raises(OutputError, match="other settings"):
