@@ -17,6 +17,9 @@ IGNORED = re.compile(r"Error parsing option '?(\S+)|Unknown option: (\S+)|Invali
 LOG_SETTINGS = threading.RLock()
 """They are global: of two threads that overlap, the second would restore what the first has set."""
 
+QUIET = -8
+"""FFmpeg's level at which nothing is logged."""
+
 DISCARD = logging.NullHandler()
 """The level is the whole process's, so what other threads log meanwhile would be printed without a handler."""
 
@@ -33,13 +36,23 @@ def refusing_ignored(codec: str) -> Iterator[None]:
             with av.logging.Capture() as messages:
                 yield
         finally:
-            av.logging.set_level(level)
+            restore_level(level)
             av.logging.set_skip_repeated(skips)
     for _, name, message in messages:
         if name == codec and (match := IGNORED.search(message)):
             setting = next(filter(None, match.groups())).strip("':.")
             words = message.strip().rstrip(".")
             raise OutputError(f"{codec} ignores the option {setting} ({words}); correct it or leave it out")
+
+
+def restore_level(level: int | None) -> None:
+    """Return to an earlier level, but never to None: a message that another thread is passing on would crash PyAV."""
+    if level not in (None, QUIET):
+        av.logging.set_level(level)
+        return
+    av.logging.set_level(QUIET)
+    av.logging.set_libav_level(QUIET)
+    av.logging.restore_default_callback()  # PyAV's own would make decoding threads wait for the GIL at each error
 
 
 def words_of(error: Exception) -> str:

@@ -13,7 +13,7 @@ import pytest
 from image_core.errors import OutputError
 from osediff_video.media.writing.encoder import plan_encoder
 from osediff_video.media.writing.encoder_check import try_encoder
-from osediff_video.media.writing.encoder_log import refusing_ignored
+from osediff_video.media.writing.encoder_log import QUIET, refusing_ignored, restore_level
 from osediff_video.options.encoding import Encoding
 from tests.support.media_files import HEIGHT, WIDTH, copy, info, read, read_times, write_video
 
@@ -83,7 +83,7 @@ def test_a_misspelled_setting_among_an_encoders_own_is_refused(codec):
     for _ in range(2):  # FFmpeg does not repeat its messages
         with pytest.raises(OutputError, match=r"ignores.*foo"):
             check(".mkv", Encoding(codec=codec, options={f"{codec}-params": "aq-mode=1:foo=1"}))
-    assert av.logging.get_level() is None
+    assert av.logging.get_level() == QUIET
 
 
 def test_a_failure_is_told_in_the_encoders_own_words():
@@ -124,8 +124,38 @@ def test_two_frames_of_hevc_are_written_whatever_memory_held(tmp_path):
     assert errors.argmin(1).tolist() == [0, 1] and errors.diagonal().max() < 4, errors
 
 
-def test_overlapping_trials_restore_the_log_level():
-    level, is_inside, is_released = av.logging.get_level(), threading.Event(), threading.Event()
+TRIALS_BESIDE_WARNINGS = """
+import sys, threading, time
+from pathlib import Path
+from osediff_video.media.container import open_container
+from osediff_video.media.writing.encoder_log import refusing_ignored
+
+def warn():
+    for _ in range(1000):
+        with open_container(Path(sys.argv[1]), packets_only=True):  # FFmpeg warns that it knows no pixel format
+            pass
+
+thread = threading.Thread(target=warn)
+thread.start()
+while thread.is_alive():
+    with refusing_ignored("libx264"):
+        sum(range(20_000))  # holds the GIL, for which a warning now waits
+    time.sleep(0.0001)
+"""
+
+
+@pytest.mark.integration
+def test_a_warning_of_another_thread_at_the_end_of_a_trial_is_harmless(tmp_path):
+    source = write_video(tmp_path / "in.mp4", [0, 512])
+    done = subprocess.run([sys.executable, "-c", TRIALS_BESIDE_WARNINGS, source], capture_output=True, text=True)
+    assert (done.returncode, done.stderr) == (0, "")
+
+
+@pytest.mark.parametrize("level", [QUIET, av.logging.ERROR])
+def test_overlapping_trials_restore_the_log_level(level, request):
+    request.addfinalizer(lambda: restore_level(None))
+    restore_level(level)
+    is_inside, is_released = threading.Event(), threading.Event()
 
     def second():
         with refusing_ignored("libx264"):
