@@ -10,7 +10,7 @@ from importlib.util import find_spec
 from pathlib import Path
 
 os.environ.setdefault("HF_HUB_OFFLINE", "1")
-os.environ["HF_HUB_ETAG_TIMEOUT"] = "120"  # `hf_hub_download` fails with the huge ones that mirrors recommend
+os.environ["HF_HUB_ETAG_TIMEOUT"] = "120"  # `hf_hub_download` fails with a huge inherited one
 os.environ.setdefault("ORT_DISABLE_TELEMETRY", "1")  # some tests import onnxruntime themselves
 # the test processes fill the cores already, and these libraries' threads spin while they wait for one
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")

@@ -17,7 +17,7 @@ from huggingface_hub.utils import build_hf_headers, tqdm
 from humanize import naturalsize
 
 from image_core.errors import CheckpointError, DownloadError
-from image_core.models.download.transfer import Transfer, count_bytes, receive_file
+from image_core.models.download.transfer import MAX_TIMEOUT_S, Transfer, count_bytes, receive_file
 from image_core.models.download_sources import (
     SPACE,
     Download,
@@ -36,9 +36,6 @@ from image_core.storage.files import link_or_copy, refuse_stand_ins, sha256, wri
 from image_core.storage.json_file import read_object
 from image_core.storage.locks import make_lock
 from image_core.storage.permissions import create_folder
-
-MAX_TIMEOUT_S = 3600
-"""Some set HF_HUB_ETAG_TIMEOUT to years, which overflows the timer of a connection."""
 
 PAUSES_S = (1.0, 4.0)
 

@@ -16,6 +16,7 @@ from image_core.errors import DownloadError
 from image_core.models.download_sources import LOST, SourceError, http_client, open_no_link
 
 MIN_TIMEOUT_S = 30
+MAX_TIMEOUT_S = 3600  # a setting of years overflows the timer of a new connection
 MAX_BYTES = 8 << 30  # for a file of unknown size
 
 ZIP_ALLOWANCE = 2
@@ -63,7 +64,7 @@ def receive_file(transfer: Transfer, part: Path, progress: Callable[[int], None]
     headers = {**transfer.headers, "Accept-Encoding": "identity"}  # ranges count the bytes of the file
     if done:
         headers["Range"] = f"bytes={done}-"
-    timeout_s = max(MIN_TIMEOUT_S, constants.HF_HUB_DOWNLOAD_TIMEOUT)
+    timeout_s = min(max(MIN_TIMEOUT_S, constants.HF_HUB_DOWNLOAD_TIMEOUT), MAX_TIMEOUT_S)
     with http_client().stream("GET", transfer.url, headers=headers, follow_redirects=True, timeout=timeout_s) as reply:
         if reply.status_code == 416 and done:  # nothing is left
             return

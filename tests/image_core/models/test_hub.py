@@ -10,6 +10,7 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
+from huggingface_hub import close_session
 
 from image_core.errors import DownloadError
 from image_core.models.download import hub as hub_module
@@ -53,8 +54,16 @@ def whole(folder):
     assert not list(folder.rglob("*.part"))
 
 
-def test_a_timeout_of_years_does_not_stop_a_download(fetcher, monkeypatch):
-    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_ETAG_TIMEOUT", 1_500_000_000)
+@pytest.mark.parametrize("name", ["HF_HUB_ETAG_TIMEOUT", "HF_HUB_DOWNLOAD_TIMEOUT"])
+def test_a_timeout_of_years_does_not_stop_a_download(fetcher, monkeypatch, name):
+    monkeypatch.setattr(f"huggingface_hub.constants.{name}", 1_500_000_000)
+    receive = hub_module.receive_file
+
+    def receive_on_new_connection(*arguments, **named):  # as after a redirect to another host
+        close_session()
+        return receive(*arguments, **named)
+
+    monkeypatch.setattr(hub_module, "receive_file", receive_on_new_connection)
     whole(fetcher.fetch(download("owner/first")))
 
 
