@@ -18,6 +18,7 @@ from cli.gpu_advice import card_advice
 from cli.main import COMMANDS, cli
 from osediff_video.files.target import default_target
 from osediff_video.media.probe import probe
+from tests.support.file_status import read_status
 from tests.support.media_files import packets, read, read_times, sample_image, write_video
 from tests.support.rich_video import write_rich
 
@@ -397,12 +398,11 @@ def test_a_folder_of_images_goes_on_and_its_results_are_no_sources(tmp_path, mon
     with monkeypatch.context() as patch:
         patch.setattr("osediff_video.run.image.read_image", interrupted)
         assert "to resume" in run(*words, code=1)
-    kept = (tmp_path / "b.jpg_x2.png").stat()
+    kept = read_status(tmp_path / "b.jpg_x2.png")
     said = run(*words)
     assert "2 of 3 images" in said and "results of others" in said
     assert {path.name for path in tmp_path.iterdir()} == {"a.png", "b.png", "b.jpg"} | made
-    now = (tmp_path / "b.jpg_x2.png").stat()
-    assert (now.st_ino, now.st_mtime_ns) == (kept.st_ino, kept.st_mtime_ns)
+    assert read_status(tmp_path / "b.jpg_x2.png") == kept
     assert run(*words, "--json").count('"already_finished": true') == 3
     assert "other settings" in run(*words, "--strength", 0.5, code=1)
     (tmp_path / "a_x2.png").write_bytes(b"changed by hand")

@@ -22,6 +22,7 @@ from osediff_video.planning.order import Order
 from osediff_video.planning.plan import plan_video
 from osediff_video.run.video import run_plan
 from tests.osediff_video.job.test_job import UNEVEN, content, stopped_copy
+from tests.support.file_status import read_status
 from tests.support.jobs import upscale_video
 from tests.support.media_files import FAST, copy, packets, read, sample_image, write_video
 from tests.support.plain_resize import PlainResize
@@ -320,10 +321,9 @@ def test_the_same_call_again_finds_its_result_finished(video, tmp_path):
     source, target = tmp_path / "in.mp4", tmp_path / "out.mkv"
     shutil.copy(video, source)
     copy(source, target)
-    written = target.stat()
+    written = read_status(target)
     again = copy(source, target)
-    assert again.already_finished and again.frames == 60 and again.complete
-    assert (target.stat().st_ino, target.stat().st_mtime_ns) == (written.st_ino, written.st_mtime_ns)
+    assert again.already_finished and again.frames == 60 and again.complete and read_status(target) == written
     assert copy(source, target, restart=True).already_finished  # in a batch, only what is unfinished starts over
     for other in ({"scale": 2}, {"temporal": "pixel"}):
         with pytest.raises(OutputError, match="other settings"):
