@@ -27,8 +27,8 @@ from tests.support.media_files import sample_image, write_video
 ROOT = Path(__file__).parents[1]
 RELEASES = ROOT / "tests" / "releases"
 
-REMOVED = ("--fast", "detection", "former_choices", "is_named", "pattern", "pictures", "treatment", "upright")
-"""Names that the manual of 0.11.0 shows and that are gone. The changelog gives the upgrade step of each."""
+REMOVED = ()
+"""Names that the manual of 0.12.0 shows and that are gone. The changelog gives the upgrade step of each."""
 
 
 def list_releases(with_folder):
@@ -36,7 +36,7 @@ def list_releases(with_folder):
 
 
 def test_the_names_in_the_manual_of_the_last_release_exist():
-    shown = set((RELEASES / "0.11.0" / "names.txt").read_text().splitlines())
+    shown = set((RELEASES / "0.12.0" / "names.txt").read_text().splitlines())
     offered = {*list_commands(), *list_recipe_keys(), *list_json_keys(), *list_models()}
     imports = {tuple(name.split()[1:3]) for name in shown if re.fullmatch(r"python \S+ \w+", name)}
     for module, name in imports:
@@ -46,7 +46,7 @@ def test_the_names_in_the_manual_of_the_last_release_exist():
 
 
 def test_the_changelog_names_what_was_removed():
-    upgrade_steps = (ROOT / "CHANGELOG.md").read_text().partition("\n## 0.11.0")[0]
+    upgrade_steps = (ROOT / "CHANGELOG.md").read_text().partition("\n## 0.12.0")[0]
     assert not [name for name in REMOVED if name not in upgrade_steps]
 
 
@@ -63,7 +63,7 @@ def test_a_stored_queue_opens_with_all_that_was_asked(release):
 def test_the_stored_settings_of_the_web_ui_open_whole(release):
     folder = RELEASES / release / "settings"
     stored = json.loads((folder / "memory.json").read_text())["settings"]
-    del stored["fixed"]
+    stored.pop("fixed", None)  # stored up to 0.11.0
     assert stored.items() <= Memory(folder).recall_settings()["settings"].items()
     preset = read_preset(folder / "Family tapes.toml")
     assert (preset.model, preset.image.denoise, preset.video.size) == ("lite-x2-small", 0.4, "1080p")

@@ -60,7 +60,7 @@ def unpack_queue(release, home):
     return queue
 
 
-@pytest.mark.parametrize("release", ["0.10.0", "0.11.0"])
+@pytest.mark.parametrize("release", ["0.10.0", "0.11.0", "0.12.0"])
 def test_the_queue_and_the_settings_of_a_release_are_kept(chromium, home, release):
     unpack_queue(release, home)
     for place in (home / MEMORY, home / PRESET):
