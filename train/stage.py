@@ -71,8 +71,7 @@ def build_stage(recipe: Recipe, device: torch.device, stored: Mapping[str, Tenso
             return TuningStage(recipe, device, lpips, stored)
         if recipe.model == "compact":
             return CompactStage(recipe, device, lpips)
-        teacher = load_prior(Path(recipe.start.prior)) if recipe.vsd.weight else None
-        return CascadeStage(recipe, build_cascade(recipe, is_resumed=bool(stored)), device, lpips, teacher)
+        return CascadeStage(recipe, build_cascade(recipe, is_resumed=bool(stored)), device, lpips)
     if recipe.model == "sd21":
         return GeneratorStage(recipe, _sd21_parts(recipe, device))
     if recipe.model == "miniature":

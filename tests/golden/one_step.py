@@ -11,12 +11,10 @@ import numpy as np
 import torch
 from safetensors.torch import load_file, save_file
 from torch import Tensor
-from torch.nn import functional as F
 
 from image_core.device.memory import Workload
 from image_core.images import resize_bicubic, to_tensor
 from image_core.models.importers import adcsr, pisa_sr
-from image_core.models.importers.base import load_unet
 from image_core.models.importers.osediff import Ingredients, import_official
 from image_core.models.load_generator import load_generator
 from image_core.options.upscale import UpscaleOptions
@@ -33,11 +31,7 @@ from tests.support.tiny_models import official_checkpoint, write_base
 from tests.support.train_recipes import tiny_sd21
 from train.batch import Batch
 from train.networks.adapters import merge_adapters
-from train.networks.lite import BlockLatent
-from train.networks.prior import Prior
 from train.stage import build_stage
-from train.stages.judges import DistillationJudge, Result
-from train.start import BLOCK
 from train.state import trainable
 
 CPU = torch.device("cpu")
@@ -189,21 +183,6 @@ def run_vsd(base: Path, folder: Path) -> dict[str, Tensor]:
     }
 
 
-def run_cascade_vsd(base: Path, folder: Path) -> dict[str, Tensor]:
-    """Apply VSD to an image as a cascade does, where its weight is a share of the pixel loss's gradient."""
-    recipe = tiny_sd21(base, folder, folder, "vsd.weight=0.3")
-    prior = Prior(load_unet(base), BlockLatent(draw_tensor("basis", (4, BLOCK)), torch.zeros(BLOCK)))
-    judge = DistillationJudge(recipe, prior, CPU)
-    judge.module.load_state_dict(redraw_weights(trainable(judge.module)), strict=False)
-    batch = draw_batch(40)
-    image = batch.low.clone().requires_grad_()
-    batch.made_image = batch.low
-    batch.judged = torch.ones(2)
-    result = Result(image, F.mse_loss(image, batch.high), image)
-    judge.generator_losses(judge.module, batch, result)["vsd"].backward()
-    return {"image's gradient": image.grad}
-
-
 def run_image_functions(_base: Path, _folder: Path) -> dict[str, Tensor]:
     image = draw_image("image", 32, 48)
     pair = to_tensor([image]), to_tensor([draw_image("reference", 32, 48) // 2])
@@ -216,7 +195,6 @@ CASES = {
     "adcsr": run_adcsr,
     "seedvr2": run_seedvr2,
     "vsd": run_vsd,
-    "cascade vsd": run_cascade_vsd,
     "image functions": run_image_functions,
 }
 """Each takes the seeded base and an empty folder."""

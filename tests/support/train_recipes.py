@@ -141,6 +141,7 @@ def tiny_cascade(folder):
         f"data.folder='{folder}'", "data.clips=''", f"data.shots.folder='{folder / 'cache'}'", "data.shots.count=1",
         "data.holdout=1", "data.crop_px=48", "lite.latent_channels=16", "lite.encoder_width=16",
         "lite.decoder_width=16", "lite.decoder_blocks=1", "lite.widths=[16,32]", "loop.warmup_steps=0",
+        "loop.decay_from_step=0", "data.shots.unrestored=0", "data.shots.sharpen=0",
     )  # fmt: skip
 
 
@@ -149,5 +150,5 @@ def tiny_plain_cascade(folder):
     return (
         *tiny_cascade(folder), f"data.shots.doubler='{write_model(folder)}'", "data.frames=3", "loss.lpips_px=0",
         "loop.steps=3", "loop.batch=3", "loop.learning_rate=0.02", "loop.validate_every=3",
-        "loss.perceptual_from_step=1",
+        "loss.perceptual_from_step=1", "loss.lpips_network=st-alex", "data.shots.damaged=false",
     )  # fmt: skip

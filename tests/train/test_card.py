@@ -21,7 +21,7 @@ def test_the_card_names_the_users_data_and_the_parents_apart(tmp_path):
     (folder := tmp_path / "scans").mkdir()
     for number in range(15):
         (folder / f"{number}.png").touch()
-    recipe = load_recipe(Path("lite-restoration"), (f"data.folder='{folder}'", "data.clips=", "data.drawn=0"))
+    recipe = load_recipe(Path("lite-detail"), (f"data.folder='{folder}'", "data.clips=", "data.drawn=0"))
     card = describe(recipe, find_model("lite"))
     assert card["data"] == "3 images from scans" and not card["recipe"]["data"]["licence"]
     assert card["fine_tuned_from"]["name"] == "lite" and "CID22" in card["fine_tuned_from"]["data"]
@@ -29,10 +29,10 @@ def test_the_card_names_the_users_data_and_the_parents_apart(tmp_path):
 
 def test_a_licence_is_kept_only_with_the_data_that_it_was_written_for(tmp_path):
     own = tmp_path / "own.toml"
-    own.write_text((SHIPPED / "lite-restoration.toml").read_text())
+    own.write_text((SHIPPED / "lite-detail.toml").read_text())
     assert "CID22" in describe(load_recipe(own))["data"]
     assert "CID22" not in describe(load_recipe(own, ("data.folder=other",)))["data"]
-    assert "CID22" not in describe(load_recipe(Path("lite-restoration")))["data"]
+    assert "CID22" not in describe(load_recipe(Path("lite-detail")))["data"]
     assert describe(load_recipe(own, ("data.licence=CC0", "data.folder=other")))["data"].endswith("; CC0")
 
 

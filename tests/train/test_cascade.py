@@ -35,7 +35,7 @@ from train.state import read_run
 
 pytestmark = pytest.mark.integration
 
-RECIPE = ROOT / "train" / "recipes" / "lite-cascade.toml"
+RECIPE = ROOT / "train" / "recipes" / "lite-detail.toml"
 CPU = torch.device("cpu")
 
 
@@ -65,7 +65,7 @@ def test_a_cascade_resumes_to_the_same_bits_and_continues_from_its_bundle(small,
     assert all(torch.equal(whole[name], parts[name]) for name in whole)
     assert str(tmp_path.parent) not in (trained / "bundle.json").read_text()
     start = f"start.generator='{trained}'", "loop.steps=1", "loss.perceptual_from_step=0"
-    assert run(load_recipe(RECIPE.with_stem("lite-cascade-faithful"), (*small, *start)), tmp_path / "more", print) == 1
+    assert run(load_recipe(RECIPE.with_stem("lite-detail-faithful"), (*small, *start)), tmp_path / "more", print) == 1
 
 
 def test_a_recipe_without_a_shape_fine_tunes_a_cascade_and_outlives_its_start(small, trained, tmp_path):

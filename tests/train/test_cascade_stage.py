@@ -1,7 +1,6 @@
 """The samples, losses and settings that a cascade learns from."""
 
 import math
-from functools import partial
 
 import cv2
 import numpy as np
@@ -20,17 +19,15 @@ from train.item_random import ItemRandom
 from train.losses.discriminator import grey_detail
 from train.losses.mesh import measure_mesh
 from train.losses.pixel import ERROR_FLOOR, error_on_flat
-from train.losses.projected import FrozenFeatures
 from train.losses.warp import warp_tensor
 from train.muon import Muon
 from train.settings.read import load_recipe
 from train.stage import build_stage
-from train.stages import feature_adversary
 from train.stages.cascade import LATENT_RATE, OUTPUT_RATE
 
 pytestmark = pytest.mark.integration
 
-RECIPE = ROOT / "train" / "recipes" / "lite-cascade.toml"
+RECIPE = ROOT / "train" / "recipes" / "lite-detail.toml"
 CPU = torch.device("cpu")
 
 
@@ -61,7 +58,7 @@ def test_perceptual_losses_begin_at_their_step(small):
     early = compute_losses(stage, recipe, step=0)
     assert early["gradient_error"] > 0
     late = compute_losses(stage, recipe).keys() - early.keys()
-    assert late >= {"lpips", "adversarial", "stipple", "shift", "mesh", "steepness"}
+    assert late >= {"lpips", "stipple", "shift", "mesh", "steepness"}
 
 
 @pytest.mark.parametrize("period", [4, 8])
@@ -105,7 +102,7 @@ def test_bfloat16_computes_the_blocks_and_lpips_but_no_pixels(small, monkeypatch
     losses = {}
     types = {}
     for precision in ("float32", "bf16"):
-        recipe = load_recipe(RECIPE, (*small, f"loop.precision='{precision}'", "loss.adversarial=0"))
+        recipe = load_recipe(RECIPE, (*small, f"loop.precision='{precision}'"))
         torch.manual_seed(0)
         stage = build_stage(recipe, CPU)
         autoencoder = stage.network.generator.autoencoder
@@ -127,42 +124,13 @@ def test_bfloat16_computes_the_blocks_and_lpips_but_no_pixels(small, monkeypatch
         assert losses["bf16"][name].item() == pytest.approx(losses["float32"][name].item(), rel=0.03)
 
 
-def test_losses_on_frozen_features_are_shares_of_the_gradient(small, monkeypatch):
-    monkeypatch.setattr(feature_adversary, "FrozenFeatures", partial(FrozenFeatures, pretrained=False))
-    recipe = load_recipe(RECIPE, (*small, "loss.discriminator='features'", "loss.adversarial=0.5", "loss.lpips=0"))
-    stage, (low, high, _), outputs = build_stage(recipe, CPU), DoubledSamples(recipe.data, 0, 1)[0], []
-    stage.network.register_forward_hook(lambda _, __, output: outputs.append(output))
-    batch = Batch(low, high, [""], len(low), ItemRandom(0, range(1), CPU), 1)
-    losses = stage.losses("generator", batch)
-    pixel = sum(losses.get(name, 0) for name in ("luma", "chroma", "low_band", "warp"))
-    pull, reference = (
-        torch.autograd.grad(loss, outputs[-1], retain_graph=True)[0].norm() for loss in (losses["adversarial"], pixel)
-    )
-    assert pull / reference == pytest.approx(0.5, abs=1e-3)
-    stage.losses("discriminator", batch)["discriminator"].backward()
-    assert all(parameter.grad is not None for parameter in stage.modules["discriminator"].parameters())
-    assert all(parameter.grad is None for parameter in stage.network.parameters())
-
-
-def test_matching_frozen_features_takes_no_turn_of_its_own(small, monkeypatch):
-    monkeypatch.setattr(feature_adversary, "FrozenFeatures", partial(FrozenFeatures, pretrained=False))
-    recipe = load_recipe(RECIPE, (*small, "loss.discriminator='features'", "loss.adversarial=0"))
-    stage, (low, high, _) = build_stage(recipe, CPU), DoubledSamples(recipe.data, 0, 1)[0]
-    losses = stage.losses("generator", Batch(low, high, [""], len(low), ItemRandom(0, range(1), CPU), 1))
-    assert list(stage.modules) == ["generator"] and losses["feature_matching"] > 0
-
-
 @pytest.mark.parametrize(
     ("recipe", "words", "message"),
     [
-        ("lite-cascade", ["loss.discriminator='grey'"], "never sees colour"),
-        ("lite-cascade-faithful", ["loss.discriminator='features'"], "does nothing without loss.adversarial"),
-        ("lite-cascade", ["loss.discriminator='features'", "data.crop_px=40"], "the discriminator needs 48"),
-        ("lite-one-stage", ["loss.discriminator='features'", "loss.adversarial=1"], "needs model = 'cascade'"),
         ("lite-one-stage", ["loss.perceptual_from_step=1"], "needs model = 'cascade'"),
         ("lite-one-stage", ["loss.shift=1"], "needs model = 'cascade'"),
         ("lite-x2", ["data.shots.sharpen=1"], "does nothing without model = 'cascade'"),
-        ("lite-cascade-faithful", ["loss.shift=1", "data.crop_px=40"], "loss.shift needs 48"),
+        ("lite-detail-faithful", ["loss.shift=1", "data.crop_px=40"], "loss.shift needs 48"),
     ],
 )
 def test_perceptual_settings_without_effect_are_refused(recipe, words, message):
@@ -197,22 +165,6 @@ def test_sharpening_changes_only_the_ground_truth_of_training(small):
     assert torch.equal(before.low, after.low)
     assert after.high.diff().square().mean() > before.high.diff().square().mean()
     assert torch.equal(*(DoubledSamples(data, 0, 1, held_out=True)[0].high for data in (plain, sharp)))
-
-
-def test_the_discriminator_waits_for_its_step_and_learns_to_tell_the_output_from_the_truth(small):
-    recipe = load_recipe(RECIPE, small)
-    stage, (low, high, _) = build_stage(recipe, CPU), DoubledSamples(recipe.data, 0, 1)[0]
-    early, batch = (Batch(low, high, [""], len(low), ItemRandom(0, range(1), CPU), step) for step in (0, 1))
-    assert stage.losses("discriminator", early) == {}
-    stage.losses("generator", batch)
-    optimizer, losses = Muon(stage.modules["discriminator"].parameters(), 3e-3, 0.0), []
-    for _ in range(8):
-        losses.append(stage.losses("discriminator", batch)["discriminator"])
-        losses[-1].backward()
-        optimizer.step()
-        optimizer.zero_grad()
-    assert losses[-1] < 0.8 * losses[0]
-    assert all(parameter.grad is None for parameter in stage.network.parameters())
 
 
 @pytest.mark.parametrize(

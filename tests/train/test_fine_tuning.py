@@ -11,16 +11,15 @@ pytestmark = pytest.mark.integration
 
 SHOTS = "data.clips=''", "data.shots.count=1", "data.shots.holdout=[]", "data.shots.folder='cache'", "data.frames=2"
 UNUSUAL = {"precision": "fp32", "partner": "lite-x2-fast", "fusion_head": "faithful", "hold": "low-band"}
-OF_OLDER_RECIPES = {"lite-one-stage": ("lite", ()), "lite-cascade": ("cascade", ())}
-"""They train the generator for another start than the restoration network's, and so export a model without it."""
+OF_OLDER_RECIPES = {"lite-one-stage": ("lite", ())}
+"""It trains the generator for another start than the restoration network's, and so exports a model without it."""
 
 
 @pytest.mark.parametrize(
     ("model", "recipe", "settings", "changes"),
     [
         ("lite", "lite-one-stage", ["data.drawn=0", "loop.precision=float32"], {}),
-        ("lite", "lite-cascade", [*SHOTS, "loss.lpips_px=0"], UNUSUAL),
-        ("lite", "lite-restoration", [*SHOTS, "loss.lpips_px=0"], UNUSUAL),
+        ("lite", "lite-detail-faithful", SHOTS, UNUSUAL),
         ("lite-x2", "lite-x2-faithful", SHOTS, {"precision": "half"}),
     ],
 )

@@ -76,7 +76,7 @@ def test_an_anchored_start_has_luma_to_learn_from_fragile_shots_only(recipe, nam
         ("lite-x2", "loss.anchor=true"),
         ("lite-x2-fragile", "start.generator=''"),
         ("lite-x2-fragile", "data.shots.fragile=1.5"),
-        ("lite-restoration", "data.shots.fragile=0.5"),
+        ("lite-detail", "data.shots.fragile=0.5"),
         ("lite-one-stage", "loss.outliers=1.0"),
     ],
 )

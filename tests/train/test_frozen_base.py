@@ -1,4 +1,4 @@
-"""`lora.freeze_base` adapts a small generator with LoRA, on an autoencoder from `loss.reconstruction`."""
+"""`lora.freeze_base` adapts a small generator with LoRA."""
 
 import shutil
 from pathlib import Path
@@ -21,7 +21,7 @@ from train.state import averaged, load_partial, read_run
 @pytest.mark.slow
 def test_only_adapters_and_the_first_layer_learn_and_the_export_merges_them(recipe, images, tmp_path):
     first = tmp_path / "first"
-    run(tiny(tmp_path, images, "stage=autoencoder", "loss.reconstruction=true"), first, quiet)
+    run(tiny(tmp_path, images, "stage=autoencoder"), first, quiet)
     adapted = recipe("lora.freeze_base=true", f"start.generator={first.as_posix()!r}")
     run(adapted, tmp_path / "run", quiet)
     weights = averaged(read_run(tmp_path / "run"))
@@ -58,7 +58,6 @@ def test_a_run_resumes_with_its_own_base_when_the_start_is_replaced(recipe, imag
 
 
 @pytest.mark.parametrize("name", ["sd21", "lite-one-stage"])
-@pytest.mark.parametrize("key", ["lora.freeze_base", "loss.reconstruction"])
-def test_its_keys_are_refused_where_they_do_nothing(name, key):
-    with pytest.raises(RecipeError, match=key):
-        load_recipe(Path(name), (f"{key}=true",))
+def test_it_is_refused_where_it_does_nothing(name):
+    with pytest.raises(RecipeError, match=r"lora\.freeze_base"):
+        load_recipe(Path(name), ("lora.freeze_base=true",))

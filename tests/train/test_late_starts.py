@@ -18,8 +18,8 @@ START_KEYS = [f"{name}.{key}" for name, table in TABLES.items() for key in table
 @pytest.mark.parametrize("key", START_KEYS)
 @pytest.mark.parametrize(("step", "is_late"), [(99_999, False), (100_000, True)])
 def test_every_start_is_compared_with_the_last_step(key, step, is_late):
-    overrides = ("start.prior=prior", "vsd.weight=1", "loop.steps=100_000", f"{key}={step}")
-    warnings = describe_late_starts(load_recipe(Path("lite-restoration"), overrides))
+    name = "lite-generator" if key.startswith("vsd.") else "lite-detail"
+    warnings = describe_late_starts(load_recipe(Path(name), ("loop.steps=100_000", f"{key}={step}")))
     assert [key in warning for warning in warnings] == [True] * is_late
 
 

@@ -44,7 +44,7 @@ def test_a_recorded_run_gives_a_recipe_of_today(path, tmp_path, monkeypatch):
 
 
 def test_a_run_of_today_is_unchanged():
-    content = store(load_recipe(Path("lite-cascade"), ("data.most_bad=20",)))
+    content = store(load_recipe(Path("lite-detail"), ("data.most_bad=20",)))
     migrated = migrate_run(content)
     assert migrated["recipe"] == content["recipe"]
     assert not migrated["notes"]
@@ -52,10 +52,25 @@ def test_a_run_of_today_is_unchanged():
 
 
 def test_a_cascade_run_of_0_10_0_is_told_of_the_new_losses():
-    content = store(load_recipe(Path("lite-cascade")))
+    content = store(load_recipe(Path("lite-detail")))
     del content["recipe"]["loss"]["mesh"]
     (note,) = migrate_run(content)["notes"]
     assert "losses" in note
+
+
+def test_a_cascade_run_of_0_12_0_goes_on_without_its_discriminator_and_critic():
+    today = load_recipe(Path("lite-detail"))
+    content = store(today)
+    stored = content["recipe"]
+    losses = {"low_band": 2.0, "min_contrast": 3.0, "adversarial": 0.4, "feature_matching": 16.0}
+    stored["loss"] |= losses | {"discriminator": "features", "reconstruction": False}
+    stored["vsd"]["weight"] = 0.3
+    stored["start"]["prior"] = "runs/lite-prior"
+    stored["lora"]["rank"] = 8
+    migrated = migrate_run(content)
+    assert build(Recipe, migrated["recipe"], "checkpoint") == today
+    (note,) = migrated["notes"]
+    assert all(name in note for name in (*losses, "vsd.weight"))
 
 
 @pytest.mark.parametrize("is_in_file", [True, False])
@@ -66,6 +81,10 @@ def test_a_cascade_run_of_0_10_0_is_told_of_the_new_losses():
         ("loss.spared=0.1", "loss.spared"),
         ("loss.honest=0.6", "loss.honest"),
         ("loss.pattern=6.0", "loss.pattern"),
+        ("loss.reconstruction=true", "loss.reconstruction"),
+        ("loss.discriminator='grey'", "loss.discriminator"),
+        ("loss.discriminator='colour'", None),
+        ("loss.low_band=2.0", None),
         ("data.pool.crops=2", None),
         ("loss.pattern=0.0", None),
     ],

@@ -25,11 +25,10 @@ from train.export import export_run
 from train.loop import run
 from train.losses.smooth import with_true_smooth_areas
 from train.settings.read import load_recipe
-from train.state import averaged, read_run
 
 pytestmark = pytest.mark.integration
 
-RECIPE = ROOT / "train" / "recipes" / "lite-restoration.toml"
+RECIPE = ROOT / "train" / "recipes" / "lite-detail.toml"
 STRONG = {"denoise": 0.6, "deblur": 0.2, "dehalo": 0, "deblock": 0.3}
 
 
@@ -40,6 +39,7 @@ def small(tmp_path_factory):
         "loop.batch=2",
         "loop.validate_every=0",
         "loss.lpips_px=0",
+        "loss.lpips=0",
     )
 
 
@@ -145,44 +145,11 @@ def test_perceptual_losses_see_the_error_only_where_the_start_has_detail():
 def test_the_faithful_recipe_continues_a_model_with_its_shape_and_controls(small, trained, tmp_path, start):
     words = [word for word in small if "lpips" not in word and not word.startswith("lite.")]
     words += f"start.generator='{Path(trained).with_name(start)}'", "loop.steps=1", "loop.log_every=1"
-    recipe, said = load_recipe(RECIPE.with_stem("lite-restoration-faithful"), words), []
+    recipe, said = load_recipe(RECIPE.with_stem("lite-detail-faithful"), words), []
     run(recipe, tmp_path / "run", said.append)
     model = load_upscaler(str(export_run(tmp_path / "run", recipe, tmp_path / "model")), device="cpu")
-    assert "generator/grid" in said[-1] and "generator/lpips" not in said[-1]
+    assert "generator/long_contours" in said[-1] and "generator/lpips" not in said[-1]
     assert model.controls == CONTROLS
-
-
-def test_vsd_changes_what_the_generator_learns(small, tmp_path):
-    folder = next(word for word in small if word.startswith("data.folder="))
-    tiny = ("lite.widths=[16]", "data.crop_px=32", "loop.batch=2", "loop.steps=2", "loop.validate_every=0")
-    run(
-        load_recipe(RECIPE.with_stem("lite-prior"), (folder, *tiny, "data.holdout=0", "data.workers=0")),
-        tmp_path / "prior",
-        print,
-    )
-    common = (
-        *small,
-        "loop.steps=3",
-        "loss.perceptual_from_step=0",
-        "loss.lpips=0",
-        f"start.prior='{tmp_path / 'prior'}'",
-    )
-    weights = []
-    for share in (0.01, 3):
-        run(load_recipe(RECIPE, (*common, f"vsd.weight={share}")), tmp_path / str(share), print)
-        content = read_run(tmp_path / str(share))
-        assert set(content["modules"]) == {"generator", "critic"}
-        weights.append(averaged(content)["generator.autoencoder.to_patch.weight"])
-    assert not torch.equal(*weights)
-
-
-@pytest.mark.parametrize(
-    ("word", "message"),
-    [("vsd.weight=1", "start.prior"), ("start.prior=runs/prior", "without vsd.weight"), ("vsd.guidance=2", "nothing")],
-)
-def test_vsd_settings_without_an_effect_are_refused(word, message):
-    with pytest.raises(RecipeError, match=message):
-        load_recipe(RECIPE, (word,))
 
 
 def test_an_embedded_export_gives_the_same_image_and_keeps_the_description(trained, tmp_path):

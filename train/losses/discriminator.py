@@ -80,14 +80,6 @@ def grey_detail(image: Tensor) -> Tensor:
     return (DETAIL_GAIN * (luma - blurred(luma, DETAIL_PX))).expand_as(image)
 
 
-def relativistic(higher: Tensor, lower: Tensor, weight: Tensor) -> Tensor:
-    """Return a scalar that falls as the verdicts `higher` rise above `lower` at the same places; log 2 for equal ones.
-
-    Content cancels in the difference (Jolicoeur-Martineau 2018, arXiv 1807.00734). weight: (B,), of each item.
-    """
-    return (weight * F.softplus(lower - higher).mean((1, 2, 3))).mean()
-
-
 def feature_matching(real: Sequence[Tensor], fake: Sequence[Tensor]) -> Tensor:
     """Return the mean absolute difference of the features, layers weighted equally; no gradient reaches `real`."""
     return torch.stack([F.l1_loss(b, a.detach()) for a, b in zip(real, fake, strict=True)]).mean()

@@ -7,7 +7,8 @@ entry here, or no stored run can resume.
 import copy
 from typing import Any
 
-REMOVED_LOSSES = ("spared", "honest", "pattern")
+REMOVED_LOSSES = ("spared", "honest", "pattern", "min_contrast", "reconstruction")
+DISCRIMINATOR_LOSSES = ("adversarial", "feature_matching")
 RENAMED_DEGRADATIONS = {"film": "video"}
 
 
@@ -26,9 +27,35 @@ def migrate_recipe(tables: dict[str, Any]) -> tuple[dict[str, Any], list[str]]:
         mixture = data.get("mixture")
         if isinstance(mixture, dict):
             data["mixture"] = {RENAMED_DEGRADATIONS.get(name, name): share for name, share in mixture.items()}
+    is_cascade = tables.get("model") == "cascade"
     loss = tables.get("loss")
     if isinstance(loss, dict):
-        for name in REMOVED_LOSSES:
-            if loss.pop(name, 0):
-                dropped.append(f"loss.{name}")
+        dropped += _drop_losses(loss, is_cascade)
+    if is_cascade:
+        dropped += _drop_distillation(tables)
     return tables, dropped
+
+
+def _drop_losses(loss: dict[str, Any], is_cascade: bool) -> list[str]:
+    dropped = [name for name in REMOVED_LOSSES if loss.pop(name, 0)]
+    if loss.pop("low_band", 0) and is_cascade:  # the other models stored its default, and did not read it
+        dropped.append("low_band")
+    if loss.pop("discriminator", "colour") != "colour":
+        dropped.append("discriminator")
+    for name in DISCRIMINATOR_LOSSES:
+        if is_cascade and loss.get(name):
+            del loss[name]
+            dropped.append(name)
+    return [f"loss.{name}" for name in dropped]
+
+
+def _drop_distillation(tables: dict[str, Any]) -> list[str]:
+    """Remove VSD from a cascade, with its prior and the rank of its critic."""
+    vsd = tables.get("vsd")
+    if not isinstance(vsd, dict) or not vsd.get("weight"):
+        return []
+    del tables["vsd"]
+    tables.pop("lora", None)
+    if isinstance(tables.get("start"), dict):
+        tables["start"].pop("prior", None)
+    return ["vsd.weight"]

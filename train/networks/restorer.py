@@ -21,24 +21,21 @@ class Restorer(nn.Module):
         self.generator, self.use_unet = generator, use_unet
         keep_float32(cast(nn.Module, generator.unet.conv_out))
 
-    def forward(
-        self, low: Tensor, embedding: Tensor, noise: Tensor | None = None, source: Tensor | None = None
-    ) -> tuple[Tensor, Tensor]:
+    def forward(self, low: Tensor, embedding: Tensor, noise: Tensor | None = None) -> tuple[Tensor, Tensor]:
         """Restore one batch.
 
         low: (B, 3, H, W) in [-1, 1], enlarged. embedding: (B or 1, L, D). noise: (B, 4, H/8, W/8), standard normal,
-        for a draw from the posterior of the encoder; None is its mode. source: is encoded in place of `low`.
+        for a draw from the posterior of the encoder; None is its mode.
 
         Returns the clean latent, and the image like `low`. The embedded model's image is not clamped, which would
         stop gradients at white and black; that of the full model is, as published.
         """
         autoencoder = self.generator.autoencoder
-        source = low if source is None else source
         if noise is None:
-            latent = autoencoder.encode(source)
+            latent = autoencoder.encode(low)
         else:
             assert isinstance(autoencoder, KLAutoencoder)
-            latent = autoencoder.encode_draw(source, noise)
+            latent = autoencoder.encode_draw(low, noise)
         if self.use_unet:
             clean = self.generator.denoise(latent, embedding)
         else:

@@ -5,8 +5,7 @@ from train.settings.recipe import Recipe
 
 def describe_late_starts(recipe: Recipe) -> list[str]:
     """Return a warning for each loss or schedule that would never start, as happens when a recipe is shortened."""
-    perceptual = "the perceptual losses, including VSD," if recipe.vsd.weight else "the perceptual losses"
-    starts = [(perceptual, "loss.perceptual_from_step", recipe.loss.perceptual_from_step)]
+    starts = [("the perceptual losses", "loss.perceptual_from_step", recipe.loss.perceptual_from_step)]
     if recipe.vsd.weight:
         starts.append(("VSD", "vsd.from_step", recipe.vsd.from_step))
     if recipe.loop.schedule != "constant":

@@ -22,8 +22,7 @@ class LossConfig:
     shift-tolerant one that the package stlpips-pytorch brings whole.
     lpips_px: side of the part of a sample that it sees, each time another; 0 is all, but
     for 8 px of the lite model's. latent: mean absolute distance to the latent of the target (lite only).
-    adversarial, feature_matching: of a patch discriminator, which sees "colour" or, so that it asks for no coloured
-    rims, "grey" (discriminator).
+    adversarial, feature_matching: of a patch discriminator.
     warp: between neighbouring frames. grid: sharpness that depends on the place in a block of 8 x 8 pixels.
     beads: points on a lattice of such places.
     stipple: fine stripes and hatches that are more regular than the target, relative to the target's detail.
@@ -35,18 +34,13 @@ class LossConfig:
     outliers: the compact network's squared error, beside an absolute one, which hardly notices a small lost object.
     distillation: the distance from the restoration network of the model `start.generator`. Training then starts from
     that network, pruned to [compact].
-    A cascade's discriminator sees the detail of grey or, with discriminator "features", frozen ResNet-18 features, as
-    the compact network's always does. The two weights of such a discriminator are shares as with `balance`.
+    The compact network's discriminator sees frozen ResNet-18 features; its two weights are shares as with `balance`.
     perceptual_from_step: before it, a cascade learns from the absolute error, gradient, warp and solid alone.
-    low_band: a cascade's error in means over 4 x 4 pixels, from that step on.
-    min_contrast: a cascade's perceptual losses fade out where its start has less detail, in 8-bit code values.
     solid: a cascade's error on small images of one colour, which shows what zero padding does to their borders.
     shift: how much a cascade's result changes when its input moves by up to 7 pixels.
     mesh: how much of what a cascade adds to its input repeats every 2, 4 or 8 pixels.
     steepness: how much a cascade's contours differ from the target's in sharpness, wherever exactly they lie.
     long_contours: as contours for a cascade, but over a longer stretch and on fainter edges too.
-    reconstruction: the stage "autoencoder" encodes the ground truth instead of the degraded image, so that the decoder
-    learns to take its detail from the latent.
     balance: the weights of LPIPS, VSD, adversarial and feature_matching are shares of the pixel loss's gradient,
     measured at every step where the two meet, instead of plain factors.
     """
@@ -60,7 +54,6 @@ class LossConfig:
     latent: float = 0.0
     adversarial: float = 0.0
     feature_matching: float = 0.0
-    discriminator: Literal["colour", "grey", "features"] = "colour"
     warp: float = 0.0
     grid: float = 0.0
     beads: float = 0.0
@@ -71,25 +64,14 @@ class LossConfig:
     gradient: float = 0.0
     flat: float = 0.0
     frames: int = 0
-    low_band: float = 2.0
-    min_contrast: float = 0.0
     solid: float = 0.0
     long_contours: float = 0.0
     anchor: bool = False
     outliers: float = 0.0
-    reconstruction: bool = False
     distillation: float = 0.0
     shift: float = 0.0
     mesh: float = 0.0
     steepness: float = 0.0
-
-    def __post_init__(self) -> None:
-        if self.on_features and not (self.adversarial or self.feature_matching):
-            raise RecipeError("loss.discriminator does nothing without loss.adversarial or loss.feature_matching")
-
-    @property
-    def on_features(self) -> bool:
-        return self.discriminator == "features"
 
 
 @dataclass(frozen=True)
@@ -100,7 +82,6 @@ class VsdConfig:
     critic learns at all. critic: LoRA on "all" layers or, as the published code happens to do, on the "mid" block
     alone. shared: teacher and critic are one UNet with its adapters switched. from_step: pixel losses alone before.
     Without tags or captions, negative_prompt is emptied.
-    For a cascade, weight is a share as with `loss.balance`, and there is no guidance.
     """
 
     weight: float = 0.0

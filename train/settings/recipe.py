@@ -18,10 +18,7 @@ SHOT_KEYS = {
     "lite": (),
     "sd21": (),
     "vsd": (),
-    "loss": (
-        *("lpips", "lpips_network", "lpips_backbone", "adversarial", "feature_matching"),
-        *("warp", "stipple", "beads", "grid", "contours"),
-    ),
+    "loss": ("lpips", "lpips_network", "lpips_backbone", "warp", "stipple", "beads", "grid", "contours"),
     "data": (
         "folder",
         "lists",
@@ -39,17 +36,15 @@ SHOT_KEYS = {
     ),
 }
 COMPACT_LOSSES = ("gradient", "flat", "frames", "anchor", "outliers", "distillation")
-COMPACT_KEYS = SHOT_KEYS | {"loss": (*SHOT_KEYS["loss"], "pixel", *COMPACT_LOSSES)}
+COMPACT_KEYS = SHOT_KEYS | {"loss": (*SHOT_KEYS["loss"], "pixel", "adversarial", "feature_matching", *COMPACT_LOSSES)}
 """The keys that the compact model reads, of the tables that it does not read whole."""
 
 MAX_CASCADE_CROP_PX, MAX_CASCADE_FRAMES = 208, 8
-CASCADE_LOSSES = ("perceptual_from_step", "min_contrast", "solid", "long_contours", "shift", "mesh", "steepness")
+CASCADE_LOSSES = ("perceptual_from_step", "solid", "long_contours", "shift", "mesh", "steepness")
 CASCADE_KEYS = SHOT_KEYS | {
     "lite": tuple(key.name for key in fields(LiteShape) if key.name not in ("prompt_width", "attention")),
     "compact": (),
-    "start": ("generator", "prior"),
-    "vsd": tuple(key.name for key in fields(VsdConfig) if key.name not in ("guidance", "negative_prompt")),
-    "loss": (*SHOT_KEYS["loss"], "lpips_px", "discriminator", "low_band", "gradient", *CASCADE_LOSSES),
+    "loss": (*SHOT_KEYS["loss"], "lpips_px", "gradient", *CASCADE_LOSSES),
     "data": (*SHOT_KEYS["data"], "mixture"),
 }
 
@@ -149,8 +144,6 @@ class Recipe:
         self._check_learns_from_shots(CASCADE_KEYS)
         if self.data.shots.fragile:
             raise RecipeError("data.shots.fragile does nothing without model = 'compact'")
-        if not self.vsd.weight and (self.start.prior or self.vsd != VsdConfig()):
-            raise RecipeError("start.prior and [vsd] do nothing in a recipe of the cascade model without vsd.weight")
         for name, most in (("crop_px", MAX_CASCADE_CROP_PX), ("frames", MAX_CASCADE_FRAMES)):
             if (value := getattr(self.data, name)) > most:
                 raise RecipeError(f"data.{name} is {value}; the shots of a cascade allow at most {most}")
@@ -194,8 +187,6 @@ class Recipe:
             raise RecipeError("the stage 'prior' learns to predict noise; [loss] and [vsd] do nothing there")
         if self.stage == "autoencoder" and self.vsd.weight:
             raise RecipeError("VSD moves the UNet, which the stage 'autoencoder' leaves alone; set vsd.weight = 0")
-        if self.loss.reconstruction and self.stage != "autoencoder":
-            raise RecipeError("loss.reconstruction needs stage = 'autoencoder'")
         if self.model != "sd21" and self.vsd.weight and not self.start.prior:
             raise RecipeError("VSD needs a frozen base: set start.prior to a run of train/recipes/lite-prior.toml")
         if (self.loop.validate_every or self.loop.sample_every) and not (self.data.holdout or self.data.holdout_frames):
@@ -205,12 +196,8 @@ class Recipe:
         for name in CASCADE_LOSSES:
             if getattr(self.loss, name) and self.model != "cascade":
                 raise RecipeError(f"loss.{name} needs model = 'cascade'")
-        if self.loss.on_features and self.model != "cascade":
-            raise RecipeError("loss.discriminator = 'features' needs model = 'cascade'")
-        if self.loss.discriminator == "grey" and self.model == "cascade":
-            raise RecipeError("loss.discriminator = 'grey' does nothing: a cascade's discriminator never sees colour")
         is_judged = self.loss.adversarial or self.loss.feature_matching
-        if is_judged and (self.loss.on_features or self.model == "compact") and self.data.crop_px < MIN_JUDGED_CROP_PX:
+        if is_judged and self.model == "compact" and self.data.crop_px < MIN_JUDGED_CROP_PX:
             raise RecipeError(f"data.crop_px is {self.data.crop_px}; the discriminator needs {MIN_JUDGED_CROP_PX}")
         for name in COMPACT_LOSSES:
             if getattr(self.loss, name) and self.model not in ("compact", "finetune", "cascade"):

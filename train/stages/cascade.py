@@ -16,17 +16,14 @@ from train.device import computes_bf16
 from train.item_random import ItemRandom
 from train.losses.mesh import measure_mesh
 from train.losses.pixel import CHROMA_WEIGHT, gain_db, log_magnitude, log_power
-from train.losses.smooth import with_true_smooth_areas
 from train.losses.steepness import measure_steepness_error
 from train.losses.warp import warp_tensor
 from train.muon import set_rate
 from train.networks.bfloat16 import compute_blocks_in_bfloat16, compute_in_bfloat16, disable_autocast
 from train.networks.on_kernel import on_kernel
-from train.networks.prior import Prior
 from train.settings.recipe import Recipe
 from train.stages.generator import crop_parts
 from train.stages.guards import guard_losses
-from train.stages.judges import Result, build_judges
 from train.validation import SHOWN, Validation
 
 BLENDED_PERCENT, MIN_BLEND_PERCENT, MAX_BLEND_PERCENT = 25, 50, 85
@@ -39,9 +36,6 @@ OUTPUT_RATE = 0.25
 
 LATENT_RATE = 0.2
 """Of the learning rate, from the encoder to the decoder's first layer. At more, they learn to switch themselves off."""
-
-LOW_BAND_PX = 4
-"""Side of the blocks of `loss.low_band`: a strong LPIPS changes tones and colours, which the input has right."""
 
 FAITHFUL_PERCENT = 10
 """Of samples that skip the UNet and the perceptual loss: so `--strength` goes from faithful to detailed."""
@@ -80,14 +74,7 @@ class BlendedGenerator(nn.Module):
 class CascadeStage:
     """Train on the last frame of each sequence. The earlier ones run without gradients, at a third of the cost."""
 
-    def __init__(
-        self,
-        recipe: Recipe,
-        generator: Generator,
-        device: torch.device,
-        lpips: Perceptual | None,
-        prior: Prior | None = None,
-    ) -> None:
+    def __init__(self, recipe: Recipe, generator: Generator, device: torch.device, lpips: Perceptual | None) -> None:
         self.network = BlendedGenerator(generator).to(device)
         set_generator_rates(generator)
         if device.type == "cpu":
@@ -98,19 +85,11 @@ class CascadeStage:
                 compute_in_bfloat16(lpips.net)
         self.modules: dict[str, nn.Module] = {"generator": self.network}
         self.learning_rates = {"generator": recipe.loop.learning_rate}
-        self.judges = build_judges(recipe, prior, device)
-        for turn, judge in self.judges.items():
-            if judge.module is not None:
-                self.modules[turn], self.learning_rates[turn] = judge.module, judge.learning_rate
         self.weights, self.lpips = recipe.loss, lpips
 
-    def losses(self, turn: str, batch: Batch) -> dict[str, Tensor]:
+    def losses(self, turn: str, batch: Batch) -> dict[str, Tensor]:  # noqa: ARG002 - there is one turn
         with disable_autocast(batch.low):
-            if turn == "generator":
-                return self.generator_losses(batch)
-            if batch.step < self.weights.perceptual_from_step:
-                return {}
-            return self.judges[turn].own_losses(self.modules[turn], batch.last_frames)
+            return self.generator_losses(batch)
 
     def generator_losses(self, batch: Batch) -> dict[str, Tensor]:
         weights, draws, low = self.weights, batch.draws, batch.low.unflatten(0, (-1, batch.frames))
@@ -133,27 +112,15 @@ class CascadeStage:
             losses["solid"] = weights.solid * self.solid_error(draws, strength)
         if batch.step < weights.perceptual_from_step:
             return losses
-        if weights.low_band:
-            coarse = F.avg_pool2d(error, LOW_BAND_PX)
-            power = log_power(coarse[:, :1]) + CHROMA_WEIGHT * log_power(coarse[:, 1:])
-            losses["low_band"] = weights.low_band * power
         if weights.mesh:
             losses["mesh"] = weights.mesh * measure_mesh(code_values(image - low[:, -1, :3]))
-        compared = image
-        if weights.min_contrast:
-            compared = with_true_smooth_areas(image, truth, low[:, -1, :3], weights.min_contrast)
-
-        last = batch.last_frames = replace(batch, low=low[:, -1], high=truth, frames=1)
-        last.made_image, last.judged = compared.detach(), strength.flatten()
+        last = replace(batch, low=low[:, -1], high=truth, frames=1)
         if weights.shift:
             losses["shift"] = weights.shift * self.measure_shift_error(last, image, previous, blend, strength)
-        result = Result(compared, torch.stack(list(losses.values())).sum(), image)
-        for turn, judge in self.judges.items():
-            losses |= judge.generator_losses(self.modules.get(turn), last, result)
         if weights.steepness:
             losses["steepness"] = weights.steepness * measure_steepness_error(image, truth, last.low[:, :3], strength)
         if self.lpips is not None:
-            parts = crop_parts(last, "lpips", weights.lpips_px or image.shape[-1] - LATENT_PX, truth, compared)
+            parts = crop_parts(last, "lpips", weights.lpips_px or image.shape[-1] - LATENT_PX, truth, image)
             used = nonzero(strength)
             distances = self.lpips(*(part[used] for part in parts)) if len(used) else image.new_zeros(0)
             losses["lpips"] = weights.lpips * distances.sum() / len(image)

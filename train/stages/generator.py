@@ -65,8 +65,7 @@ class GeneratorStage:
         batch.embedding = parts.captions(batch.captions).repeat_interleave(batch.frames, 0)
         height, width = (side // 8 for side in batch.low.shape[-2:])
         noise = batch.normal("posterior", (parts.restorer.latent_channels, height, width)) if self.draw_latent else None
-        source = batch.high if self.recipe.loss.reconstruction else batch.low
-        clean, image = self.modules["generator"](batch.low, batch.embedding, noise, source)
+        clean, image = self.modules["generator"](batch.low, batch.embedding, noise)
         clean, image = clean.float(), image.float()
         batch.made_latent, batch.made_image = clean.detach(), image.detach()
 
@@ -138,10 +137,7 @@ class GeneratorStage:
 
     def crop_pair(self, name: str, batch: Batch, image: Tensor) -> list[Tensor]:
         """Return what the discriminator sees of the good images and of `image`, (B, 3, H, W) each."""
-        images = [batch.high, image]
-        if self.recipe.loss.discriminator == "grey":
-            images = [each.mean(1, keepdim=True).expand_as(each) for each in images]
-        return crop_parts(batch, name, image.shape[-1] - LATENT_PX, *images)
+        return crop_parts(batch, name, image.shape[-1] - LATENT_PX, batch.high, image)
 
     def _weighted(self, loss: Tensor, pixel: Tensor, at: Tensor, weight: float) -> Tensor:
         """Return the loss times its weight, or so that its gradient at `at` is that share of the pixel loss's."""
