@@ -22,6 +22,7 @@ from osediff_video.pipeline.damage_tracker import create_tracker
 from osediff_video.pipeline.fading import create_fading_tracker
 from osediff_video.pipeline.pipeline import Pipeline
 from osediff_video.pipeline.prompts import prepare_prompts
+from osediff_video.planning.method import resolve_temporal
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.planning.resolve import resolve_job
 from osediff_video.shots.overrides import SceneOverrides
@@ -152,6 +153,7 @@ def list_image_stages(model: Upscaler) -> list[Stage]:
 
 def build_pipeline(plan: VideoPlan, model: Upscaler, job: Job | None = None) -> Pipeline:
     """Read the files that the options name, and connect the stages. Raises MediaError or CheckpointError."""
+    plan = resolve_temporal(plan, model)
     options, known = plan.options, job.first_pass.cuts if job and job.first_pass else None
     resolve_job(model, video=options).accept()  # the loaded class may lack what its kind has declared
     if model.estimator and plan.upscaled_size == plan.source_format.size:  # --size counts as --scale 1 for auto

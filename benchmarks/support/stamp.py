@@ -28,6 +28,9 @@ ESTIMATORS = {"video": "estimator", "image": "photo_estimator"}
 IGNORED = UNDECISIVE | {"scale", "draws", "fps", "pipe_format", "deinterlacer"}
 """Options whose defaults shape no stored result: the sources are progressive files, and are not cropped."""
 
+ON_A_CPU = {"temporal": "pixel"}
+"""What automatic defaults stand for where the results are measured."""
+
 Scope = Literal["video", "image"]
 
 
@@ -79,6 +82,6 @@ def defaults(scope: Scope) -> dict[str, Any]:
     names = DEFAULTS.keys() if scope == "video" else {field.name for field in fields(UpscaleOptions)}
     return {
         name: value
-        for name, value in DEFAULTS.items()
+        for name, value in (DEFAULTS | ON_A_CPU).items()
         if name in names - IGNORED and (value or None) != (BEFORE_IT_EXISTED.get(name) or None)
     }

@@ -116,7 +116,7 @@ class Request:
         for name in unknown_options(self.options):
             raise ValueError(f"the web UI has no option {name!r:.60}")
         base = preset_values(self.base)
-        temporal = "pixel" if base["temporal"] == "off" else base["temporal"]
+        temporal = "auto" if base["temporal"] == "off" else base["temporal"]
         given = {
             "scale": self.scale or base["scale"],
             "size": None if self.scale else self.size,

@@ -24,6 +24,9 @@ UNRELIABLE_HALF = re.compile(r"\b(GTX 16\d0|T(400|5[05]0|600|1[02]00|2000)|MX ?[
 AMD_WITH_BF16 = re.compile(r"gfx(908|90a|9[45]\d|1[1-9]\d\d)")
 """CDNA, and RDNA from its third generation on."""
 
+LEAST_MULTIPROCESSORS = 24
+"""From an RTX 4060 on, `lite` should compute every frame as fast as x264 takes it. An estimate from its arithmetic."""
+
 LEAST_FORGIVING = 0.25
 """The share of signal from which bf16 is good enough: see `choose_precision`."""
 
@@ -130,6 +133,14 @@ def has_native_bf16(device: str) -> bool:
     if torch.version.hip:
         return bool(AMD_WITH_BF16.match(torch.cuda.get_device_properties(device).gcnArchName))
     return torch.cuda.get_device_capability(device) >= (8, 0)
+
+
+def is_large_gpu(device: str) -> bool:
+    """Return whether a CUDA or ROCm GPU is so fast that skipping frames would not speed up a job of `lite`."""
+    import torch
+
+    multiprocessors: int = torch.cuda.get_device_properties(device).multi_processor_count
+    return multiprocessors >= LEAST_MULTIPROCESSORS and has_quick_half(device)
 
 
 def has_quick_half(device: str) -> bool:

@@ -148,7 +148,7 @@ class Planner:
         if self.is_on_gpu:
             return WorkerLayout(1, threads or cores)
         with self.lock:
-            one = replace(self.plan(size, options), batch=1)
+            one = replace(self.plan(size, options), batch=options.batch or 1)
             layout = layout_for(cores, self.room_px(options) // one.pixels(*size), threads)
             return replace(layout, workers=min(layout.workers, self.most_workers or layout.workers))
 

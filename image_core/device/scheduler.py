@@ -50,6 +50,11 @@ class Scheduler:
     def workload_for(self, height: int, width: int) -> Workload:
         return self.planner.plan((height, width), self.options, self.report, self.workers.count)
 
+    def count_batch(self, height: int, width: int) -> int:
+        """Return how many frames of a video make one call. A CPU is fastest with one for each worker."""
+        is_batched = self.options.batch or not self.workers.is_cpu or self.planner.batch_changes_result
+        return self.workload_for(height, width).batch if is_batched else 1
+
     def layout_for(self, height: int, width: int, threads: int | None = None) -> WorkerLayout:
         """Return how many workers compute outputs of this size. threads: of each, for a resumed job."""
         return self.planner.layout((height, width), self.options, threads)
@@ -61,7 +66,7 @@ class Scheduler:
     def use_workload(self, height: int, width: int, workload: Workload) -> None:
         """Use the workload of a resumed job, whatever memory is free; a shortage still lowers it."""
         if self.workers.is_active and not self.planner.batch_changes_result:
-            workload = replace(workload, batch=self.workload_for(height, width).batch)
+            workload = replace(workload, batch=self.options.batch or self.workload_for(height, width).batch)
         self.planner.fix((height, width), workload)
 
     def run[T](self, call: Callable[[Workload], T], size: Size) -> T:

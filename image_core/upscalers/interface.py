@@ -4,6 +4,7 @@ import copy
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import batched
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, Self, runtime_checkable
 
 import numpy as np
@@ -282,7 +283,14 @@ class Upscaler:
 
     def submit_batch(self, requests: Sequence[Request], size: Size) -> Callable[[], list[Prediction]]:
         """Start one batch, and return a function that waits for it. A GPU or a single worker computes only then."""
-        return self.submit_each(requests, size) if self.workers.count > 1 else partial(self.predict, requests, size)
+        if not self.workers.is_active or (self.workers.count == 1 and len(requests) == 1):
+            return partial(self.predict, requests, size)
+
+        def call(workload: Workload) -> list[Prediction]:
+            parts = batched(requests, workload.batch, strict=False)  # a shortage of memory lowers the batch
+            return [one for part in parts for one in self.forward(Batch(part, size, workload))]
+
+        return self.scheduler.for_stills().submit(call, size).result
 
     @property
     def scheduler(self) -> Scheduler:

@@ -29,7 +29,7 @@ from osediff_video.files.suffixes import PIPE
 from osediff_video.files.target import default_target
 from osediff_video.images.held import Held
 from osediff_video.job.default_scale import choose_scale
-from osediff_video.job.resume import choose_job_model, report_clips, resumed_backend
+from osediff_video.job.resume import choose_job_model, report_method, resumed_backend
 from osediff_video.media.writing.samples import rgb_of
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.parsing import AUTO_ASPECT, AUTO_CROP, exact_rate
@@ -95,7 +95,7 @@ def upscale(
         found fastest, else "vulkan" or "kernel" where they can be used.
     restart: discard the unfinished work of an earlier call.
     planned: called with the plan (size, encoder, streams, notes) before the work begins.
-    report: called with messages about the model and memory fallbacks.
+    report: called with messages about the model, the method and memory fallbacks.
     stages: filters of your own, which follow the model in this order.
     size: "auto", "1080p", "4k", a short side in pixels, or WIDTHxHEIGHT, in place of the scale.
     preset: a name such as "vhs", or a TOML file. It gives the model and every setting that is left at its default.
@@ -212,7 +212,7 @@ def upscale_frames(
     plan = plan_pipe(source, order, height, width)
     loaded = load_for_job(model, settings, video, deciding_factor(plan), backend, report)
     upscaler = choose_job_model(plan, loaded)
-    report_clips(plan, upscaler)
+    report_method(plan, upscaler)
     pipeline = build_pipeline(plan, upscaler)
 
     def results() -> Generator[Held]:

@@ -21,6 +21,7 @@ from osediff_video.migrations.weights import map_former_digest
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.specs import option_specs
 from osediff_video.options.video import VideoOptions
+from osediff_video.planning.method import resolve_temporal
 from osediff_video.planning.plan import VideoPlan, get_detected
 from osediff_video.shots.overrides import choose_detail_every, is_multi_frame
 from osediff_video.sources.detected import Detected
@@ -182,7 +183,8 @@ def has_result_settings(stored: dict[str, Any] | str, plan: VideoPlan, now: Mani
     for name, old, new in before.changed_settings(now):
         # the precision that "auto" takes depends on the machine and on the release
         is_same_model = name == "model" and drop_precision(old) == drop_precision(new)
-        if name not in ignored and not is_same_model:
+        may_be_automatic = name == "temporal" and name in now.usual and old == "pixel"
+        if name not in ignored and not is_same_model and not may_be_automatic:
             return False
     return True
 
@@ -219,6 +221,8 @@ def extract_weights(model: str) -> str:
 
 def build_manifest(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
     """Return what decides the result of `plan`. Raises OutputError for a file of settings that cannot be read."""
+    is_automatic = plan.options.temporal == "auto"
+    plan = resolve_temporal(plan, upscaler)
     images, video = asdict(upscaler.options), asdict(plan.options)
     encoder = asdict(encoder_for_device(plan, upscaler.is_on_gpu))
     values = {**images, **video, **encoder, "model": upscaler.identity, "segment_frames": plan.segment_frames}
@@ -243,6 +247,7 @@ def build_manifest(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
     }
     usual = list_defaults(settings)
     usual += [name for name in ("fuse", "detail_every") if getattr(plan.options, name) is None]
+    usual += ["temporal"] if is_automatic else []
     usual += list_encoder_defaults(plan.encoding, plan.encoder.options)
     # the source's own colour tags are no choice: read otherwise, they would change the colours in mid-video
     usual += [name for name in DERIVED if name != "color" or plan.encoder.color != plan.info.color]

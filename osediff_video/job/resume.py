@@ -13,6 +13,7 @@ from image_core.device.memory import Workload
 from image_core.kernel.choice import NO_KERNEL
 from image_core.kinds import CONTROLS
 from image_core.options.upscale import UpscaleOptions
+from image_core.reporting.remarks import Remark
 from image_core.upscalers.choice import is_partner
 from image_core.upscalers.clips import ClipUpscaler
 from image_core.upscalers.interface import Upscaler
@@ -25,6 +26,7 @@ from osediff_video.job.manifest import DEFAULTS, Manifest, read_result_manifest
 from osediff_video.job.other_container import read_unfinished
 from osediff_video.job.result_record import ResultRecord
 from osediff_video.options.video import VideoOptions
+from osediff_video.planning.method import describe_method
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import VideoPlan, deciding_factor
 from osediff_video.stages.clips import describe_clips
@@ -51,12 +53,15 @@ def running_job(plan: VideoPlan, upscaler: Upscaler, job: Job) -> Iterator[tuple
         upscaler = upscaler.with_options(replace(upscaler.options, **images)) if images else upscaler
         upscaler.scheduler.use_workload(*plan.upscaled_size, Workload(**computation["workload"]))
         repair_earlier_job(plan, job)
-        report_clips(plan, upscaler)
+        report_method(plan, upscaler)
         yield plan, upscaler
 
 
-def report_clips(plan: VideoPlan, model: Upscaler) -> None:
-    """Report the clips of a job that is starting, if its model reads clips."""
+def report_method(plan: VideoPlan, model: Upscaler) -> None:
+    """Report how a job that is starting computes."""
+    if model.capabilities.has_network:
+        method = describe_method(plan, model)
+        model.report(Remark(method, method))
     if isinstance(model, ClipUpscaler):
         workload = model.scheduler.workload_for(*plan.upscaled_size)
         for note in describe_clips(model, plan.upscaled_size, workload, plan.options):

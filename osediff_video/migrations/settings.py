@@ -39,8 +39,8 @@ RELEASED_PRESETS: dict[str, dict[str, Any]] = {
 FORMER_ANIMATION = {"deinterlace": "off", "temporal_strength": 0.4}
 """Identifies jobs of the preset animation up to 0.3.0, when it did not deinterlace."""
 
-FORMER_DEFAULTS = {"temporal_strength": 0.6, "deinterlace": "on"}
-"""Values that the user need not have chosen up to 0.2.0: a default, and what the presets vhs and dvd said."""
+FORMER_DEFAULTS = {"temporal": "pixel", "temporal_strength": 0.6, "deinterlace": "on"}
+"""Values that the user need not have chosen up to 0.2.0: defaults, and what the presets vhs and dvd said."""
 
 FORMER_CRF = {"libx264": 16, "libx265": 18, "libsvtav1": 20, "libvpx-vp9": 20}
 """The default CRF up to 0.3.0, by codec."""

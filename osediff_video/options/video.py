@@ -36,7 +36,7 @@ from osediff_video.options.parsing import (
     to_fraction,
 )
 
-Temporal = Literal["pixel", "latent", "off"]
+Temporal = Literal["auto", "pixel", "latent", "off"]
 Deinterlace = Literal["auto", "fields", "film", "on", "off"]
 PipeFormat = Literal["matroska", "nut", "y4m"]
 
@@ -82,8 +82,9 @@ class VideoOptions:
         group=READING, rare=True,
     )
     temporal: Temporal = option(
-        "pixel", help="Flicker reduction: pixel averages the model's results along the optical flow; latent also "
-        "blends inside the model (slower).", group=TEMPORAL, needs=(needs.LATENT_BLEND,),
+        "auto", help="Flicker reduction: pixel averages the model's results along the optical flow; latent also "
+        "blends inside the model, which then runs on every frame. auto is latent for lite on a CUDA or ROCm GPU, "
+        "else pixel.", group=TEMPORAL, needs=(needs.LATENT_BLEND,),
     )
     temporal_strength: float = option(
         0.7, help="Amount of flicker reduction: the weight of neighbouring frames in --temporal.",
@@ -190,8 +191,8 @@ class VideoOptions:
     )
     detail_every: int | Literal["auto"] | None = option(
         None, help="Run the model on every Nth frame only, and carry its detail to the others along the optical flow: "
-        "faster. auto follows the motion. Not for the x2 models.", unset="auto with lite and best, else 1",
-        range=(1, 8), group=TEMPORAL, rare=True, before=1,
+        "faster. auto follows the motion. Not for the x2 models, nor the latent blend.",
+        unset="auto with lite and best, else 1", range=(1, 8), group=TEMPORAL, rare=True, before=1,
         needs=(needs.NETWORK.when(*SKIPPING), needs.SKIPPING.when(*SKIPPING)),
     )
     interpolate: Converted[str | None, float] = option(
@@ -267,7 +268,7 @@ class VideoOptions:
     @property
     def can_carry_detail(self) -> bool:
         """Return whether no option needs the model on every frame, or the temporal blend."""
-        return self.temporal == "pixel" and self.flow == "dis" and not (self.realtime or self.uncertainty)
+        return self.temporal in ("auto", "pixel") and self.flow == "dis" and not (self.realtime or self.uncertainty)
 
     @property
     def needs_torch(self) -> bool:

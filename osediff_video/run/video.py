@@ -23,7 +23,7 @@ from osediff_video.job.folder import Job
 from osediff_video.job.manifest import Manifest, build_manifest, has_result_settings
 from osediff_video.job.other_container import open_job
 from osediff_video.job.result_record import ResultRecord
-from osediff_video.job.resume import choose_job_model, report_clips, running_job
+from osediff_video.job.resume import choose_job_model, report_method, running_job
 from osediff_video.job.stopwatch import Stopwatch
 from osediff_video.media.verify import Verification
 from osediff_video.media.writing.encoder_check import check_memory
@@ -261,7 +261,7 @@ def run_pipe(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress],
             pass_on(Progress(done, total, watch.read()))
 
     with upscaler.scheduler.running(*plan.upscaled_size):
-        report_clips(plan, upscaler)
+        report_method(plan, upscaler)
         pipeline = build_pipeline(plan, upscaler)
         pace = pipeline.pace
         with (

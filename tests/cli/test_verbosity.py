@@ -34,10 +34,11 @@ def tape(tmp_path):
     return write_video(tmp_path / "tape.mkv", [0, 512, 1024], images=list(images), size=(64, 96), **formats)
 
 
-def test_a_job_prints_formats_repairs_and_result(tape):
+def test_a_job_prints_formats_method_repairs_and_result(tape):
     lines = [line for line in run("upscale", tape, "--scale", 2).splitlines() if ": frame " not in line]
-    assert len(lines) == 3 and "96x64 -> 192x128" in lines[0] and "tape_x2.mkv" in lines[2]
-    assert "noise" in lines[1] and "--" not in lines[1]
+    assert len(lines) == 4 and "96x64 -> 192x128" in lines[0] and "tape_x2.mkv" in lines[3]
+    assert lines[1] == "device cpu, batch 1, model on every frame, temporal pixel"
+    assert "noise" in lines[2] and "--" not in lines[2]
 
 
 @pytest.mark.parametrize("words", ["upscale -v", "upscale --json", "upscale --strict --pix-fmt yuv422p", "probe"])

@@ -296,6 +296,12 @@ class Memory:
     free = total = 16 * GB
 
 
+class Card:
+    """What the device says of itself."""
+
+    multi_processor_count = 132
+
+
 def replace(owner: Any, name: str, value: Callable[..., Any]) -> None:
     """Put a function into the place of another; torch looks for what it wraps."""
     setattr(owner, name, functools.wraps(getattr(owner, name))(value))
@@ -311,6 +317,7 @@ def install(kind: str) -> Pretended:
         "memory_allocated": lambda *_: 0, "max_memory_allocated": lambda *_: 0, "empty_cache": lambda: None,
         "synchronize": lambda *_: None, "get_device_name": lambda *_: "a pretended card",
         "get_device_capability": lambda *_: (9, 0), "current_device": lambda: 0,
+        "get_device_properties": lambda *_: Card,
         "set_device": lambda *_: None, "current_stream": current_stream, "stream": use_stream,
     }.items():  # fmt: skip
         replace(torch.cuda, name, value)

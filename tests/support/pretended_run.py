@@ -122,7 +122,8 @@ def image(words: list[str], device: str, said: list[str] | None = None) -> np.nd
 
 def video(words: list[str], device: str) -> np.ndarray:
     model = [] if "--model" in words else ["--model", "tiny"]
-    call("upscale", "in.mkv", "-o", "out.mkv", "--codec", "ffv1", "--scale", "2", *FP32, *model, *words,
+    temporal = [] if "--temporal" in words else ["--temporal", "pixel"]  # auto depends on the device
+    call("upscale", "in.mkv", "-o", "out.mkv", "--codec", "ffv1", "--scale", "2", *FP32, *model, *temporal, *words,
          "--device", device)  # fmt: skip
     with av.open("out.mkv") as container:  # as stored: in RGB, one code value of luma and of chroma add up to 3
         return np.stack([frame.to_ndarray() for frame in container.decode(video=0)])

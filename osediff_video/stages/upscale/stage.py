@@ -96,7 +96,8 @@ class Detail(Stage):
         waiting = deque[tuple[Frame, Wait | None]]()
         # without skipped frames, every second worker has one more frame to start with; more would only take memory
         spare = 1 + min(workers // 2, QUEUE_BYTES // (6 * pixels)) if self.interval == 1 and workers > 1 else 0
-        in_flight, frame_bytes = workers - 1 + spare, WAITING_BYTES * self.source.height * self.source.width
+        in_flight = (workers - 1 + spare) * self.count_batch(self.model)
+        frame_bytes = WAITING_BYTES * self.source.height * self.source.width
         most = max(LONGEST_INTERVAL, in_flight, 4 * QUEUE_BYTES // frame_bytes)
         for started in chain.from_iterable(self.start_calls(map(self.make_call, batches), self.submit_call)):
             waiting.append(started)
@@ -119,25 +120,30 @@ class Detail(Stage):
     def batch(self, frames: Iterator[tuple[Frame, bool]]) -> Iterator[Marked]:
         """Group frames so that the new ones among them make one call of the model.
 
-        The batch decides how a GPU rounds, so it must not depend on where a job was resumed: batches end at boundaries,
+        The batch decides how torch rounds, so it must not depend on where a job was resumed: batches end at boundaries,
         and where frames are skipped, each regular anchor is alone.
         """
         batch: Marked = []
         for frame, is_new in frames:
-            model, is_alone = self.scenes.at(frame).upscaler, self.interval > 1 and frame.index % self.interval == 0
+            model = self.scenes.at(frame).upscaler
+            is_alone = model.uses_torch and self.interval > 1 and frame.index % self.interval == 0
             if batch and (is_alone or frame.boundary or frame.cut or get_settings(batch[0][0]) != get_settings(frame)):
                 yield batch
                 batch = []
             batch.append((frame, is_new))
             most = 1 if is_alone else self.count_batch(model)
-            if not batch[0][1] or count_running(batch) >= most or len(batch) >= max(most, LONGEST_INTERVAL):
+            if (
+                not batch[0][1]
+                or count_running(batch) >= most
+                or len(batch) >= max(most * self.interval, LONGEST_INTERVAL)
+            ):
                 yield batch
                 batch = []
         if batch:
             yield batch
 
     def count_batch(self, model: Upscaler) -> int:
-        return 1 if model.workers.count > 1 else model.scheduler.workload_for(*self.size).batch
+        return model.scheduler.count_batch(*self.size)
 
     def make_call(self, batch: Marked) -> Call:
         frames = list_new_frames(batch)

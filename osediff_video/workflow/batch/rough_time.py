@@ -25,6 +25,7 @@ from osediff_video.job.resume import predict_workload
 from osediff_video.media.reading.glimpse import glimpse
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.pipeline import damage
+from osediff_video.planning.method import resolve_temporal
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.run.processes.layout import SERIAL, estimate_speedup
 from osediff_video.shots.overrides import choose_detail_every
@@ -133,7 +134,7 @@ class Estimator:
         if not model.has_detail:
             return first_s
         factor = factor_between((plan.info.height, plan.info.width), plan.upscaled_size)
-        every = choose_detail_every(plan.options, model)
+        every = choose_detail_every(resolve_temporal(plan, model).options, model)
         share = ANCHOR_SHARE if every == "auto" else 1 / every
         return first_s + share * max(0.0, self._time_model(model, factor) - first_s)
 

@@ -79,7 +79,10 @@ def list_stored_forms(asked: Settings) -> Iterator[Settings]:
         given = {name: value for name, value in asked.preset.given.items() if name not in added}
         yield replace(asked, preset=replace(asked.preset, given=given))
     if asked.values.keys() & set(BLEND):  # the web UI could name both
-        yield replace(asked, values={**{name: getattr(asked.video, name) for name in BLEND}, **asked.values})
+        both = {**{name: getattr(asked.video, name) for name in BLEND}, **asked.values}
+        yield replace(asked, values=both)
+        if both["temporal"] == "auto":  # it named the default, which was pixel up to 0.12.0
+            yield replace(asked, values=both | {"temporal": "pixel"})
 
 
 def group_options(words: list[str], is_photo: bool) -> dict[str, list[str]]:

@@ -162,7 +162,8 @@ def test_an_upgraded_library_is_said_and_does_not_end_the_work(work, monkeypatch
     for library in ("torch", "cv2", "av"):
         monkeypatch.setattr(f"{library}.__version__", "99.0")
     assert go_on(folder, model).resumed == 48
-    assert len(said) == 3 and all(part in "".join(said) for part in ("av was 18.1.0, is 99.0", "torch was", "0.2.0"))
+    notes = [line for line in said if line.startswith("note: ")]
+    assert len(notes) == 3 and all(part in "".join(notes) for part in ("av was 18.1.0, is 99.0", "torch was", "0.2.0"))
 
 
 def test_work_of_a_newer_version_is_named(work):
