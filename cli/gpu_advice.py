@@ -11,6 +11,7 @@ from image_core.engines.vulkan.gpus import SOFTWARE, find_driver_failure, find_g
 from image_core.upscalers.choice import choose_model
 
 TORCH_INDEX = "https://download.pytorch.org/whl"
+TORCH = "torch>=2.16"  # without the bound, an outdated index silently gives an older release
 
 
 def describe_hardware() -> str:
@@ -70,15 +71,17 @@ def card_advice(drivers: Sequence[str], build: str | None, system: str) -> str:
         )
     usual = ", as pip installs it on Windows" if build is None and system == "win32" else ""
     made = f"for {build}" if build else "for CPUs alone"
-    index, hint = (
-        ("cu130", "GTX 10xx and V100 need cu126") if wanted == "CUDA" else ("rocmX.Y", "pytorch.org names X.Y")
-    )
     return (
         f"a driver of {maker} is here, but this torch is built {made}{usual}; install torch for {wanted} "
-        f"({hint}; see docs/install.md): {replace_torch(index)}"
+        f"(docs/install.md lists the GPUs and drivers that it supports): {replace_torch(wanted)}"
     )
 
 
-def replace_torch(index: str) -> str:
+def replace_torch(build: str) -> str:
     """Return the command for this environment. Unless forced, pip and uv keep the installed build."""
-    return pip_install("--force-reinstall", "torch", "torchvision", f"--index-url={TORCH_INDEX}/{index}")
+    if build == "CUDA":
+        return pip_install("--force-reinstall", TORCH, "torchvision", f"--index-url={TORCH_INDEX}/cu132")
+    # there is no torchvision for this ROCm, and we run none of its GPU operators
+    torch = pip_install("--force-reinstall", TORCH, f"--index-url={TORCH_INDEX}/rocm10.1")
+    torchvision = pip_install("--force-reinstall", "--no-deps", "torchvision", f"--index-url={TORCH_INDEX}/cpu")
+    return f"{torch} && {torchvision}"

@@ -1,8 +1,10 @@
 """Commands and the embedded model start without what they do not use; importing it took longer than a short clip."""
 
 import json
+import re
 import subprocess
 import sys
+import tomllib
 from fractions import Fraction
 from pathlib import Path
 from unittest.mock import Mock
@@ -35,6 +37,7 @@ def modules_after_commands(*commands):
     """As above, after one command after another. Fails naming the first that brings torch."""
     return modules_after(f"""
 import sys
+import tomllib
 import image_core.device.choice as choice
 from cli.main import cli
 choice.may_have_gpu = lambda: False
@@ -170,6 +173,18 @@ def test_a_gpu_that_cannot_report_its_memory_gets_the_free_ram(monkeypatch):
     monkeypatch.setattr("torch.xpu.mem_get_info", Mock(side_effect=RuntimeError))
     monkeypatch.setattr(free_memory, "free_ram", lambda: 123)
     assert free_memory.free_bytes("xpu") == 123
+
+
+@pytest.mark.parametrize("driver", ["CUDA", "ROCm"])
+def test_doctor_and_the_manual_install_a_torch_that_the_package_accepts(driver):
+    root = Path(__file__).parents[1]
+    dependencies = tomllib.loads((root / "pyproject.toml").read_text())["project"]["dependencies"]
+    (required,) = (one.partition(",")[0] for one in dependencies if one.startswith("torch>"))
+    manual = (root / "docs" / "install.md").read_text()
+    advice = card_advice([driver], None, "linux")
+    indexes = re.findall(r"--index-url=(\S+)", advice)
+    assert f'"{required}"' in advice and f"'{required}'" in manual
+    assert indexes and all(f"--index-url {index}\n" in manual for index in indexes)
 
 
 def test_doctor_names_uv_where_there_is_no_pip(monkeypatch):

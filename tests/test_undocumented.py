@@ -5,7 +5,6 @@ from inspect import signature
 from operator import attrgetter
 
 import pytest
-import torch
 
 USED = {
     ("accelerate", "accelerate.state", "AcceleratorState._reset_state"): {"reset_partial_state"},
@@ -49,10 +48,3 @@ def test_ray_knows_the_address_and_the_bound_of_streams_that_we_give():
     make.options(**bound)
     with pytest.raises(ValueError, match="of_no_release"):
         make.options(**bound, of_no_release=2)
-
-
-def test_the_switches_of_tf32_are_there_and_torch_does_not_warn_of_them():
-    """They are off on CUDA devices; a warning is an error in these tests."""
-    for switches in (torch.backends.cudnn, torch.backends.cuda.matmul):
-        assert switches.allow_tf32 in (False, True), torch.__version__
-        switches.allow_tf32 = switches.allow_tf32

@@ -76,7 +76,7 @@ def obstacle_of(error: BaseException) -> str:
     """Return why a device does not compute, in a line."""
     words = str(error).splitlines()[0]
     if "no kernel image" in words:
-        return "this build of torch is not made for a GPU of its age; install one for an older CUDA (docs/install.md)"
+        return "this build of torch is not made for a GPU of its age; use --engine vulkan (docs/install.md)"
     return words
 
 

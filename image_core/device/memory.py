@@ -19,6 +19,7 @@ SHARE_OF_FREE = 0.6
 SAYS_NO_MEMORY = (
     "out of memory", "can't allocate memory", "alloc_failed", "bad_alloc", "not enough memory", "invalid buffer size",
     "tensor dims larger than int_max",  # a limit of MPS, which a smaller workload also avoids
+    "allocation_failed", "unable to find an engine",  # cuDNN 9; the second where no engine's workspace fits
 )  # fmt: skip
 """How torch's backends say it in a plain RuntimeError: the CPU's, MPS, cuDNN and cuBLAS."""
 

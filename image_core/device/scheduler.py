@@ -8,6 +8,7 @@ from functools import partial
 
 from image_core.device.memory import Planner, Size, Workload, attempt, empty_cache
 from image_core.device.precision import with_more_precision
+from image_core.device.tf32 import without_tf32
 from image_core.device.workers import WorkerLayout, Workers
 from image_core.errors import NotFiniteError, OutOfMemoryError
 from image_core.options.upscale import UpscaleOptions
@@ -84,7 +85,7 @@ class Scheduler:
                 workload = self._lower(size, workload)
 
         self.workers.set_threads()
-        with self.planner.gate.alone():
+        with self.planner.gate.alone(), without_tf32(self.planner.device):
             return with_more_precision(self.networks, within_memory, self.report_once)
 
     def submit[T](self, call: Callable[[Workload], T], size: Size) -> Pending[T]:

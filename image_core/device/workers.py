@@ -13,6 +13,7 @@ from functools import partial
 from importlib import import_module
 
 from image_core.device.processor import default_threads
+from image_core.device.tf32 import without_tf32
 
 
 @dataclass(frozen=True)
@@ -76,7 +77,8 @@ class Workers:
     """
 
     def __init__(self, device: object) -> None:
-        self.is_cpu, self.count, self.threads = str(device) == "cpu", 1, 1
+        self.device = str(device)
+        self.is_cpu, self.count, self.threads = self.device == "cpu", 1, 1
         self._lock, self._users = threading.Lock(), 0
         self._pool: ThreadPoolExecutor | None = None
 
@@ -97,7 +99,8 @@ class Workers:
                     self._pool = ThreadPoolExecutor(layout.workers, "model", THREADS.set, (layout.threads,))
             THREADS.enter(self.threads)
         try:
-            yield
+            with without_tf32(self.device):
+                yield
         finally:
             with self._lock:
                 self._users -= 1

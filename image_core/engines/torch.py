@@ -32,8 +32,6 @@ class TorchEngine(Engine):
     def __init__(self, spec: LoadSpec, threads: Callable[[], int]) -> None:
         super().__init__(spec, threads)
         self.uses_torch = True
-        if spec.device.startswith("cuda"):  # TF32 has a mantissa of ten bits, as fp16 has; some containers turn it on
-            torch.backends.cudnn.allow_tf32 = torch.backends.cuda.matmul.allow_tf32 = False
 
     def load_doubler(self, weights: CompactWeights) -> Doubler:
         return TorchDoubler(build_network(weights, self.spec.device, self.spec.dtype))

@@ -21,7 +21,7 @@ from osediff_video.migrations.weights import map_former_digest
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.specs import option_specs
 from osediff_video.options.video import VideoOptions
-from osediff_video.planning.method import resolve_temporal
+from osediff_video.planning.method import name_gpu, resolve_temporal
 from osediff_video.planning.plan import VideoPlan, get_detected
 from osediff_video.shots.overrides import choose_detail_every, is_multi_frame
 from osediff_video.sources.detected import Detected
@@ -37,7 +37,7 @@ UNDECISIVE |= {spec.name for spec in option_specs() if not spec.recorded}
 TAKEN_OVER = {"threads", "workload"}
 """Parts of a computation that a resumed job can have as they were."""
 
-VERSIONS = {"torch", "opencv", "av", "kernel"}
+VERSIONS = {"torch", "opencv", "av", "kernel", "gpu"}
 """Parts of a computation that an upgrade changes. A job goes on with others, which is said; new ones go in here too."""
 
 ASKED = ("codec", "pix_fmt", "frames", "bitrate", "tv")
@@ -288,6 +288,8 @@ def describe_computation(upscaler: "Upscaler", with_torch: bool = True) -> dict[
     import cv2
 
     facts = {"device": upscaler.device_type, "opencv": cv2.__version__, "av": av.__version__, "kernel": upscaler.kernel}
+    if gpu := name_gpu(upscaler):
+        facts["gpu"] = gpu
     if not with_torch:
         return facts | {"architecture": "arm" if platform.machine().lower() in ("arm64", "aarch64") else "x86"}
     import torch

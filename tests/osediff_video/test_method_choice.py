@@ -1,4 +1,4 @@
-"""What `--temporal auto` stands for, how a job reports it, and `--batch` on a CPU."""
+"""What `--temporal auto` stands for, how a job reports it, `--batch` on a CPU, and the GPU that a job records."""
 
 import json
 import subprocess
@@ -11,6 +11,8 @@ from click.testing import CliRunner
 
 from cli.main import cli
 from image_core.upscalers.one_step import OneStepUpscaler
+from osediff_video.job.manifest import Manifest
+from osediff_video.workflow.cluster.machines import Machines
 from osediff_video.workflow.restore.comparing import Comparison
 from osediff_video.workflow.restore.settings import Settings
 from tests.support.media_files import read, sample_image, write_video
@@ -39,9 +41,12 @@ def test_on_a_gpu_lite_blends_the_latent_of_every_frame_and_a_job_keeps_that(tmp
     found = json.loads(done.stdout.splitlines()[-1])
 
     began, resumed, at_x2 = (line for line in found["said"] if line.startswith("device "))
-    assert began == resumed == "device a pretended card, batch 8, model on every frame, temporal latent"
+    assert began == "device a pretended card, batch 8, model on every frame, temporal latent"
+    assert resumed == began.replace("pretended", "small")
+    assert any("gpu was a pretended card, is a small card" in line for line in found["said"])
     assert max(found["batches"]) == 8 and sum(found["batches"]) >= 24
-    assert (found["stored"], found["resumed"], found["counts"]) == ("latent", 24, True)
+    assert found["stored"] == ["latent", "a pretended card"]
+    assert found["resumed"] == 24 and found["counts"]
 
     assert at_x2.endswith("temporal pixel")
     assert {name for name, line in found["choices"].items() if not line.endswith("temporal pixel")} == set()
@@ -67,6 +72,17 @@ def test_a_cpu_obeys_the_batch_and_keeps_its_bits(clip, monkeypatch):
     assert max(batches) == 3 and sum(batches) == calls
     single, batched = ([frame.image for frame in read(clip.with_name(name))] for name in ("single.mkv", "batched.mkv"))
     assert np.array_equal(single, batched)
+
+
+def test_machines_with_different_gpus_do_not_share_a_job():
+    first, second = (Manifest({}, {"device": "cuda", "gpu": name}) for name in ("NVIDIA L4", "Tesla T4"))
+    assert first.changes(second) == ["gpu was NVIDIA L4, is Tesla T4"]
+    assert not first.changes(second, mixed=True)
+    assert not Manifest({}, {"device": "cuda"}).changes(second)  # begun before the GPU was recorded
+
+    machines = Machines(mixed=False, torch="2.16.0")
+    assert machines.judge(first.computation) is None
+    assert "Tesla T4" in machines.judge(second.computation)
 
 
 def test_a_result_for_which_the_web_ui_named_the_former_default_counts():

@@ -64,8 +64,9 @@ def run_jobs() -> dict[str, object]:
     how = {"device": "cuda", "precision": "fp32", "report": said.append}
     with patch.object(StepRunner, "predict_latents", count), suppress(KeyboardInterrupt):
         upscale("in.mkv", "out.mp4", progress=interrupt, **how)
-    stored = read_sealed(Path("out.mp4.osediff/manifest.json"))["settings"]["temporal"]
-    with SMALL_CARD:
+    manifest = read_sealed(Path("out.mp4.osediff/manifest.json"))
+    stored = manifest["settings"]["temporal"], manifest["computation"]["gpu"]
+    with SMALL_CARD, patch("torch.cuda.get_device_name", lambda _: "a small card"):
         resumed = upscale("in.mkv", "out.mp4", **how).resumed
         counts = upscale("in.mkv", "out.mp4", **how).already_finished
     upscale("hdr.mkv", "x2.mkv", scale=2, **how)

@@ -8,7 +8,7 @@ from importlib import metadata
 from pathlib import Path
 from typing import Any
 
-COMPUTES = ("device", "torch", "opencv", "av", "kernel", "processor", "architecture", "model")
+COMPUTES = ("device", "gpu", "torch", "opencv", "av", "kernel", "processor", "architecture", "model")
 """What decides bits and has to be the same on all machines. A model that runs without torch names only some."""
 
 ROOT = Path(__file__).parents[3]

@@ -55,6 +55,19 @@ def test_stable_diffusion_on_mps_stays_below_the_largest_tensor(size, expected, 
     assert 256 * StripPlanner("cuda", 3500, value_bytes=2).plan(size, OPTIONS).pixels(*size) > 2**31
 
 
+@pytest.mark.parametrize(
+    ("message", "is_shortage"),
+    [
+        ("cuDNN error: CUDNN_STATUS_INTERNAL_ERROR_DEVICE_ALLOCATION_FAILED", True),
+        ("cuDNN error: CUDNN_STATUS_INTERNAL_ERROR_HOST_ALLOCATION_FAILED", True),
+        ("GET was unable to find an engine to execute this computation", True),
+        ("cuDNN error: CUDNN_STATUS_INTERNAL_ERROR", False),
+    ],
+)
+def test_the_shortages_of_cudnn_are_recognised(message, is_shortage):
+    assert is_out_of_memory(RuntimeError(message)) == is_shortage
+
+
 def test_a_tensor_that_is_too_large_for_mps_counts_as_a_shortage():
     assert is_out_of_memory(RuntimeError("MPSGraph does not support tensor dims larger than INT_MAX"))
 

@@ -3,7 +3,6 @@
 import copy
 import dataclasses
 import shutil
-from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -15,7 +14,6 @@ from image_core.color import ColorStats
 from image_core.device.memory import Workload
 from image_core.device.workers import WorkerLayout, Workers
 from image_core.engines.interface import Step
-from image_core.engines.torch import TorchEngine
 from image_core.errors import CheckpointError, NotFiniteError
 from image_core.generator import KLAutoencoder
 from image_core.models.published import OSEDIFF
@@ -125,16 +123,6 @@ def test_embeddings_of_another_text_encoder_are_not_taken(tiny_bundle, tmp_path)
     save_file({name: tensor * 1.5 for name, tensor in weights.items()}, other / "text_encoder" / "model.safetensors")
     write_config(other, tiny_bundle.config)
     assert not torch.equal(Prompts(read_bundle(other))("a harp of another kind"), first)
-
-
-def test_float32_on_a_gpu_is_float32(monkeypatch):
-    """Not the ten bits of TF32, which convolutions have there unless told."""
-    monkeypatch.setattr(torch.backends.cudnn, "allow_tf32", True)
-    torch.backends.cuda.matmul.allow_tf32 = True  # loading restores the default
-    TorchEngine(SimpleNamespace(device="cpu"), None)
-    assert torch.backends.cudnn.allow_tf32
-    TorchEngine(SimpleNamespace(device="cuda:0"), None)
-    assert not torch.backends.cudnn.allow_tf32 and not torch.backends.cuda.matmul.allow_tf32
 
 
 @pytest.mark.usefixtures("built")

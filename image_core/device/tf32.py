@@ -1,0 +1,39 @@
+"""Turn TF32 off while a model computes on a CUDA GPU: its mantissa has ten bits, as that of fp16 has."""
+
+import threading
+from contextlib import AbstractContextManager, ExitStack, nullcontext
+from typing import Any
+
+
+class _WithoutTF32:
+    """Change torch's process-wide switches; the last user to leave restores the caller's values."""
+
+    def __init__(self) -> None:
+        self.lock = threading.Lock()
+        self.users = 0
+        self.undo = ExitStack()
+
+    def __enter__(self) -> None:
+        from torch.backends import cuda, cudnn
+
+        # the general switch comes first: one that inherits from it would stop doing so once it is written
+        switches: list[Any] = [cudnn, cudnn.conv, cuda.matmul]  # type: ignore[attr-defined]
+        with self.lock:
+            self.users += 1
+            for switch in switches:
+                if switch.fp32_precision != "ieee":
+                    self.undo.callback(setattr, switch, "fp32_precision", switch.fp32_precision)
+                    switch.fp32_precision = "ieee"
+
+    def __exit__(self, *_: object) -> None:
+        with self.lock:
+            self.users -= 1
+            if not self.users:
+                self.undo.close()
+
+
+_WITHOUT_TF32 = _WithoutTF32()
+
+
+def without_tf32(device: str) -> AbstractContextManager[None]:
+    return _WITHOUT_TF32 if device.startswith("cuda") else nullcontext()
