@@ -11,6 +11,7 @@ from image_core.upscalers.interface import Upscaler
 from osediff_video.files.suffixes import PIPE
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.writing.encoder_threads import X264_BYTES, estimate_encoder_bytes
+from osediff_video.options.video import torch_settings
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.shots.scenes import Scenes
 from osediff_video.sources.folder import FolderSource
@@ -58,7 +59,8 @@ class Costs:
 def can_share(plan: VideoPlan, model: Upscaler, scenes: Scenes) -> bool:
     """Return whether another process can rebuild the job quickly, and gets the same bits."""
     is_seekable = plan.path != PIPE and isinstance(plan.source, VideoSource | FolderSource)
-    is_heavy = model.generative or model.options.compile or plan.options.needs_torch
+    free_settings = {"--temporal latent"} if model.uses_torch else set()  # the blend then loads nothing more
+    is_heavy = model.generative or model.options.compile or not free_settings.issuperset(torch_settings(plan.options))
     if faces := model.options.faces:  # the memory is known only of the default restorer on a CPU
         is_heavy |= faces != "auto" or model.is_on_gpu
     has_other_device = (model.is_on_gpu or model.uses_torch) and model.device_type != "cuda"
