@@ -60,6 +60,7 @@ def finetune(high: Path, output: Path, low: Path | None, model: str | None, minu
             progress=lambda values: write_line(format_step(values)),
             activity=activity,
             device=device,
+            workers=None,
         )
     comparison = result.comparison
     for line in ("", *comparison.format_table(), "", comparison.verdict):

@@ -55,7 +55,7 @@ class NoteHandler(logging.Handler):
     TRAINING,
     "--check",
     is_flag=True,
-    help="Check data, weights, memory and disk, and estimate the total time from two trial steps.",
+    help="Check data, weights, memory and disk, and measure samples a second and what limits them.",
 )
 @option(
     EXPORT,

@@ -19,6 +19,7 @@ from train.loop import run
 from train.preflight import check_weights
 from train.progress import ReportActivity
 from train.prompts import choose_prompts
+from train.rate import describe_rate, find_rate, time_sample
 from train.runs import Run
 from train.settings.recipe import Recipe
 from train.stage import Stage, build_stage
@@ -27,11 +28,14 @@ from train.state import find_checkpoint, read_run, trainable, with_starts
 
 GB = 1e9
 
+GPU_TRIAL_STEPS = 20
+"""Of a small model on a GPU, where one step is too short to time. Otherwise there are two."""
+
 
 def check(runs: Sequence[Run], activity: ReportActivity = lambda _: None) -> Iterator[str]:
     """Yield what was found of each, a line at a time: data, weights, memory, disk, and the time.
 
-    A run that starts from one before it, which is not trained yet, starts from the two steps that were tried of that.
+    A run that starts from one before it, which is not trained yet, starts from the steps that were tried of that.
     Raises what training would: RecipeError, CheckpointError, OutputError, DivergedError.
     """
     select_device(runs[0].recipe.loop.device)
@@ -46,8 +50,9 @@ def check(runs: Sequence[Run], activity: ReportActivity = lambda _: None) -> Ite
 def _check_one(recipe: Recipe, out: Path, trials: Path, activity: ReportActivity) -> Iterator[str]:
     activity("preparing a training sample")
     recipe = with_start_shape(with_starts(recipe, out.parent, trials), trials / out.name)
-    samples = open_material(recipe.data, recipe.loop.seed, 1, recipe.model, activity)
+    samples = open_material(recipe.data, recipe.loop.seed, recipe.loop.batch, recipe.model, activity)
     check_weights(recipe)
+    sample_s = time_sample(samples, recipe.loop.batch)
     yield _describe_sample(recipe, samples[0])
     if recipe.loop.validate_every or recipe.loop.sample_every:
         count = len(held_out_samples(recipe.data, activity, recipe.model))
@@ -61,7 +66,7 @@ def _check_one(recipe: Recipe, out: Path, trials: Path, activity: ReportActivity
     weights, learning = memory(stage, recipe)
     yield f"memory before activations: {weights / GB:.2f} GB of weights, {learning / GB:.2f} GB to move them"
     del stage
-    yield from _two_steps(recipe, out, trials / out.name, activity)
+    yield from _try_steps(recipe, out, trials / out.name, sample_s, activity)
 
 
 def _describe_sample(recipe: Recipe, sample: Sample[str]) -> str:
@@ -80,11 +85,12 @@ def memory(stage: Stage, recipe: Recipe) -> tuple[int, int]:
     return weights, 3 * sum(learnt) + (learnt[0] if recipe.loop.ema else 0)
 
 
-def _two_steps(recipe: Recipe, out: Path, trial: Path, activity: ReportActivity) -> Iterator[str]:
+def _try_steps(recipe: Recipe, out: Path, trial: Path, sample_s: float, activity: ReportActivity) -> Iterator[str]:
     vsd = dataclasses.replace(recipe.vsd, from_step=0)  # what a later step needs is needed
-    short = dataclasses.replace(
-        recipe.loop, steps=2, log_every=1, sample_every=0, validate_every=0, checkpoint_every=2, keep=1, keep_best=False
-    )
+    is_quick = PartialState().device.type != "cpu" and recipe.model != "sd21"
+    steps = GPU_TRIAL_STEPS if is_quick else 2
+    short = dataclasses.replace(recipe.loop, steps=steps, log_every=steps // 2, checkpoint_every=steps, keep=1)
+    short = dataclasses.replace(short, sample_every=0, validate_every=0, keep_best=False)
     pace: list[float] = []
     if PartialState().device.type == "cuda":
         torch.cuda.reset_peak_memory_stats()
@@ -95,8 +101,10 @@ def _two_steps(recipe: Recipe, out: Path, trial: Path, activity: ReportActivity)
     file = find_checkpoint(trial)
     assert file is not None
     checkpoint, images = file.stat().st_size, read_run(file)["items_per_step"]
-    yield f"a step: {images / pace[-1]:.2f} s ({pace[-1]:.2f} images per second, once warm)"
-    total = format_duration(recipe.loop.steps * images / pace[-1])
+    rate = find_rate(recipe.data, pace[-1], sample_s, PartialState().num_processes)
+    yield f"a step: {images / rate.samples_per_s:.2f} s, once warm"
+    yield describe_rate(rate, recipe.data.workers, str(PartialState().device))
+    total = format_duration(recipe.loop.steps * images / rate.samples_per_s)
     yield f"total: about {total} for {recipe.loop.steps} steps at this rate, without validation"
     peak = peak_vram(str(PartialState().device)) or peak_ram()
     if recipe.data.shots.count:

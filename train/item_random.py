@@ -11,6 +11,8 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from train.networks.upload import upload
+
 
 class ItemRandom:
     """Draw random numbers of a batch.
@@ -24,12 +26,15 @@ class ItemRandom:
     def normal(self, purpose: str, shape: Sequence[int]) -> Tensor:
         """Return standard normal numbers, (B, *shape), float32."""
         drawn = [torch.randn(tuple(shape), generator=generator) for generator in self._generators(purpose)]
-        return torch.stack(drawn).to(self.device)
+        return upload(torch.stack(drawn), self.device)
 
     def integers(self, purpose: str, low: int, high: int) -> Tensor:
         """Return uniform integers in [low, high), (B,), int64."""
-        drawn = [torch.randint(low, high, (), generator=generator) for generator in self._generators(purpose)]
-        return torch.stack(drawn).to(self.device)
+        return upload(torch.tensor(self.list_integers(purpose, low, high)), self.device)
+
+    def list_integers(self, purpose: str, low: int, high: int) -> list[int]:
+        """Return the same as `integers`, on the host."""
+        return [int(torch.randint(low, high, (), generator=generator)) for generator in self._generators(purpose)]
 
     def _generators(self, purpose: str) -> list[torch.Generator]:
         # on the CPU, whatever the device: the same numbers everywhere

@@ -9,17 +9,16 @@ from pathlib import Path
 import torch
 from accelerate import Accelerator
 from accelerate.utils import DistributedType, gather_object
-from torch.distributed.tensor import DTensor
 
 from osediff_video.job.awake import staying_awake
 from train.batch import Batch
 from train.data.identity import identify_data
 from train.data.material import held_out_samples, open_material
-from train.data.samples import explaining_killed_workers, training_batches
+from train.data.samples import explaining_killed_workers
 from train.device import start_accelerator
-from train.divergence import SkippedSteps
+from train.divergence import DivergenceGuard, gather_norm
+from train.feed import feed_batches
 from train.interrupts import TrainingInterrupted, deferring_signals
-from train.item_random import ItemRandom
 from train.preflight import check_weights, describe_data, find_scale
 from train.progress import Journal, ReportActivity, ReportStep, TrainingProgress
 from train.prompts import TrainingPrompts, check_same_prompts, choose_prompts, with_negative_prompt
@@ -47,9 +46,8 @@ def run(
     """
     config, recipe = recipe.loop, with_start_shape(recipe, out)
     accelerator = start_accelerator(config)
-    device, world, rank = accelerator.device, accelerator.num_processes, accelerator.process_index
-    per_pass = config.batch * world
-    per_step = per_pass * config.accumulate
+    device = accelerator.device
+    per_step = config.batch * accelerator.num_processes * config.accumulate
     saved = read_progress(out, recipe, per_step)
     if saved and saved["step"] >= config.steps:
         return saved["step"]
@@ -80,35 +78,31 @@ def run(
     validation = prepare_validation(recipe, prompts, device, activity) if is_validated else None
     journal = Journal(out, report, silent=not accelerator.is_main_process)
     progress = TrainingProgress(config.steps, per_step, state.step, lambda value: accelerator.reduce(value, "mean"))
-    skipped = SkippedSteps(out, config.steps, silent=not accelerator.is_main_process)
+    guard = DivergenceGuard(out, config.steps, silent=not accelerator.is_main_process)
     activity(f"step {state.step + 1} of {config.steps}")
-    first_pass = state.step * config.accumulate
-    stream = training_batches(
-        samples, config.batch, first_pass, recipe.data.workers, rank, world, device.type == "cuda"
-    )
+    batches = feed_batches(recipe, samples, prompts, accelerator, state.step)
     is_interrupted = False
     with (
         explaining_killed_workers(),
         staying_awake(log.error),
         deferring_signals() as has_signal,
         closing(journal),
-        closing(stream),
+        closing(batches),
     ):
-        for number, sample in enumerate(stream, first_pass):
-            items = range(number * per_pass + rank * config.batch, number * per_pass + (rank + 1) * config.batch)
-            low, high = (frames.flatten(0, 1).to(device, non_blocking=True) for frames in (sample.low, sample.high))
-            draws = ItemRandom(config.seed, items, device)
-            batch = Batch(low, high, prompts(sample.high, sample.caption), len(low) // config.batch, draws, state.step)
-            take_turns(accelerator, stage, state, config, batch, progress, skipped)
+        for batch in batches:
+            take_turns(accelerator, stage, state, config, batch, progress, guard)
             if not accelerator.sync_gradients:
                 continue
             state.step += 1
             state.update_average()
 
-            # in all processes or in none: their clocks and signals differ
-            reasons = torch.tensor([time.monotonic() >= deadline, has_signal()], dtype=torch.float32, device=device)
-            is_late, is_interrupted = map(bool, accelerator.reduce(reasons, "sum"))
+            is_late, is_interrupted = in_any_process(accelerator, time.monotonic() >= deadline, has_signal())
             stops = is_late or is_interrupted
+            intervals = config.log_every, config.validate_every, config.sample_every, config.checkpoint_every
+            if not stops and not any(due(state.step, every, config.steps) for every in intervals):
+                activity(f"step {state.step + 1} of {config.steps}")
+                continue  # without a wait for the device, which computes while the host prepares the next step
+            guard.review(stage.modules.values(), batch)
             if due(state.step, config.log_every, config.steps) or stops:
                 journal.write(progress.tell(state.step))
             scores = {}
@@ -142,7 +136,7 @@ def take_turns(
     config: LoopConfig,
     batch: Batch,
     progress: TrainingProgress,
-    skipped: SkippedSteps,
+    guard: DivergenceGuard,
 ) -> None:
     """Compute the gradients of each module in turn, and in the last pass of a step update its weights."""
     with accelerator.accumulate(*stage.modules.values()), accelerator.autocast():
@@ -156,16 +150,20 @@ def take_turns(
             total = torch.stack(list(losses.values())).sum()
             accelerator.backward(total)
             if accelerator.sync_gradients:
-                norm = accelerator.clip_grad_norm_(module.parameters(), config.clip_norm)
-                if isinstance(norm, DTensor):  # of weights in shards
-                    norm = norm.full_tensor()
-                if torch.isfinite(accelerator.reduce(total.detach() + norm, "sum")):
-                    optimizer.step()
-                else:
-                    skipped.add(turn, batch, losses)
+                norm = gather_norm(accelerator.clip_grad_norm_(module.parameters(), config.clip_norm))
+                guard.screen(turn, module, batch.step, accelerator.reduce(total.detach() + norm, "sum"), losses)
+                optimizer.step()
                 optimizer.zero_grad()
                 progress.add({f"{turn}/gradient": norm})
             progress.add({f"{turn}/{name}": value for name, value in losses.items()})
+
+
+def in_any_process(accelerator: Accelerator, *flags: bool) -> tuple[bool, ...]:
+    """Return whether each flag is set in any process. They must stop together, but their clocks and signals differ."""
+    if accelerator.num_processes == 1:
+        return flags
+    counts = accelerator.reduce(torch.tensor(flags, dtype=torch.float32, device=accelerator.device), "sum")
+    return tuple(map(bool, counts.tolist()))
 
 
 def due(step: int, every: int, last_step: int) -> bool:

@@ -28,7 +28,7 @@ class TrainingProgress:
 
     def add(self, values: dict[str, Tensor]) -> None:
         for name, value in values.items():
-            is_finite = value.detach().isfinite()  # that of a skipped step would spoil the mean
+            is_finite = value.detach().isfinite()  # that of a dropped step would spoil the mean
             self.sums[name] = self.sums.get(name, 0) + value.detach().where(is_finite, 0)
             self.counts[name] = self.counts.get(name, 0) + is_finite.int()
 

@@ -67,8 +67,8 @@ class TrainState:
         """Move the average towards the model, faster in the first steps, when the start should be forgotten."""
         decay = min(self.ema, (1 + self.step) / (10 + self.step))
         current = trainable(next(iter(self.modules.values())))
-        for name, average in self.average.items():
-            average.lerp_(current[name], 1 - decay)
+        if self.average:
+            torch._foreach_lerp_(list(self.average.values()), [current[name] for name in self.average], 1 - decay)
 
     @contextmanager
     def averaged(self) -> Iterator[None]:

@@ -128,7 +128,7 @@ def test_the_kernel_gives_the_gradients_of_torch():
 @pytest.mark.parametrize("shape", [(8, 40), (40, 8)])
 def test_muon_evens_out_singular_values(shape):
     matrix = torch.randn(shape, generator=torch.Generator().manual_seed(0)) * torch.logspace(0, -1.5, shape[1])
-    values = torch.linalg.svdvals(orthogonalized(matrix))
+    values = torch.linalg.svdvals(orthogonalized(matrix[None])[0])
     assert values.min() > 0.6 and values.max() < 1.3
 
 

@@ -105,14 +105,14 @@ def test_a_gpu_that_cannot_compute_is_passed_over_unless_it_is_named(tmp_path, i
 
 
 @pytest.mark.parametrize(("bad", "stops"), [({1}, False), ({0, 1, 2, 3, 5}, False), ({1, 2, 3, 4, 5}, True)])
-def test_single_steps_that_are_not_finite_are_skipped(tmp_path, images, monkeypatch, caplog, bad, stops):
+def test_single_steps_that_are_not_finite_are_dropped(tmp_path, images, monkeypatch, caplog, bad, stops):
     real = GeneratorStage.losses
 
     def spoil(stage, turn, batch):
         return {name: loss * (torch.nan if batch.step in bad else 1) for name, loss in real(stage, turn, batch).items()}
 
     monkeypatch.setattr(GeneratorStage, "losses", spoil)
-    recipe = tiny(tmp_path, images, "loop.batch=1", "loop.steps=7", "loop.log_every=7")
+    recipe = tiny(tmp_path, images, "loop.batch=1", "loop.steps=7", "loop.log_every=7", "loop.checkpoint_every=7")
     if stops:
         with pytest.raises(DivergedError, match="step 6"):
             run(recipe, tmp_path / "run", quiet)

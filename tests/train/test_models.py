@@ -283,6 +283,7 @@ def test_check_tells_data_weights_memory_disk_and_pace(sd21_recipe, tmp_path):
     messages = "\n".join(lines)
     for part in ("data: items of 1 x 64 x 64 px", "million parameters learn", "GB of weights", "a step: ", "GB free"):
         assert part in messages
+    assert any(line.startswith("rate: ") and "samples a second, limited by" in line for line in lines)
     assert any(line.startswith("total: ") and f"{sd21_recipe.loop.steps} steps" in line for line in lines)
     assert not (tmp_path / "not").exists()
     recipe = dataclasses.replace(sd21_recipe, sd21=dataclasses.replace(sd21_recipe.sd21, base="nowhere"))

@@ -6,7 +6,6 @@ import torch
 
 from tests.support.train_recipes import tiny
 from tests.support.training_runs import learnt, quiet, same
-from train import loop as training_loop
 from train.data.pairs import draw_kind
 from train.data.samples import open_samples
 from train.item_random import ItemRandom
@@ -92,7 +91,7 @@ def test_every_step_draws_its_own_noise(tmp_path, images, monkeypatch):
             items.append(list(numbers))
             super().__init__(seed, numbers, device)
 
-    monkeypatch.setattr(training_loop, "ItemRandom", Noted)
+    monkeypatch.setattr("train.feed.ItemRandom", Noted)
     run(tiny(tmp_path, images, "loop.steps=3"), tmp_path / "run", quiet)
     assert items == [[0, 1], [2, 3], [4, 5]]
 

@@ -36,6 +36,7 @@ from train.finetune.settings import (
     Tables,
     choose_bundled_settings,
     choose_sd21_settings,
+    choose_workers,
     find_start,
 )
 from train.loop import run
@@ -76,6 +77,7 @@ def finetune(
     progress: Callable[[dict[str, float]], None] | None = None,
     activity: Callable[[str], None] | None = None,
     device: str = "auto",
+    workers: int | None = 0,
 ) -> FinetuneResult:
     """Adapt a model to your own material, and compare the result with it on held-out files or scenes.
 
@@ -89,6 +91,8 @@ def finetune(
     progress: called with the step, the losses and the held-out scores.
     activity: called with what begins now, such as "step 3 of 2000".
     device: as in `upscale`.
+    workers: processes that prepare samples. None chooses up to four with a GPU, as the command does. They import your
+        script, so it needs `if __name__ == "__main__":`.
 
     The bundle is written even if it is no better; see `comparison.helped`.
     Raises RecipeError for unusable material, OutputError if something else is at `output`, ModelNotFoundError for an
@@ -97,6 +101,8 @@ def finetune(
     """
     if not 0 < minutes < math.inf:
         raise ValueError(f"minutes: expected a number above 0, got {minutes}")
+    if workers is None:
+        workers = choose_workers(choose_device_name(device))
     end = time.monotonic() + 60 * minutes
     bundle = Path(output)
     folder = bundle.parent / (bundle.name + RUN_SUFFIX)
@@ -109,7 +115,7 @@ def finetune(
         staying_awake(tell),
         holding_output(folder),
     ):
-        tuning = FineTuning(bundle, folder, minutes, end, device, tell, show_step, show_activity)
+        tuning = FineTuning(bundle, folder, minutes, end, device, workers, tell, show_step, show_activity)
         start, recipe = tuning.plan(
             Path(high), None if low is None else Path(low), None if model is None else str(model)
         )
@@ -149,6 +155,7 @@ class FineTuning:
     minutes: float
     end: float
     device: str
+    workers: int
     report: Callable[[str], None]
     progress: ReportStep
     activity: ReportActivity
@@ -182,7 +189,7 @@ class FineTuning:
             tables = choose_sd21_settings(start, survey, self.folder, choose_device_name(self.device))
         else:
             tables = choose_bundled_settings(name, start, survey)
-        tables["loop"]["device"] = self.device
+        self.set_device(tables)
         return tables
 
     def continue_run(self, template: str, survey: Survey) -> Tables:
@@ -190,7 +197,7 @@ class FineTuning:
         saved = read_run(self.folder)
         tables = list_settings(saved["recipe"])
         tables["data"] |= dict.fromkeys(("folder", "clips", "low")) | survey.places
-        tables["loop"]["device"] = self.device
+        self.set_device(tables)
         self.check_resumes(parse_recipe(compose_recipe(template, tables)))
         step = saved["step"]
         plan = read_plan(self.folder, saved["recipe"]["loop"]["steps"])
@@ -202,6 +209,10 @@ class FineTuning:
         else:
             self.report(f"note: the run has ended at step {step}; give it more --minutes than before to train on")
         return with_steps(tables, plan.steps, step)
+
+    def set_device(self, tables: Tables) -> None:
+        tables["loop"]["device"] = self.device
+        tables["data"]["workers"] = self.workers
 
     def schedule(self, template: str, tables: Tables, first_step: int, least_steps: int = 0) -> Tables:
         """Return the settings with as many more steps as fit into the time."""

@@ -10,6 +10,7 @@ import numpy as np
 from image_core.bundle import Bundle
 from image_core.bundle.description import BASE_CONV_IN
 from image_core.device.choice import has_native_bf16
+from image_core.device.processor import cores
 from image_core.errors import CheckpointError, RecipeError
 from image_core.kinds import CASCADE, STABLE_DIFFUSION
 from image_core.models.catalogue import find_model, resolve_tier
@@ -38,6 +39,9 @@ SD21_GRID_PX = 64
 CASCADE_BATCH = 6
 CLIP_BATCH = 4
 """In place of the recipe's, since these samples cost more."""
+
+MOST_WORKERS = 4
+"""Each decodes the same excerpts for itself, so more would gain little."""
 
 CLIP_FRAMES = 6
 SCORED_FRAMES = 2
@@ -100,6 +104,11 @@ def choose_bundled_settings(name: str, bundle: Bundle, survey: Survey) -> Tables
     return {"start": start, "data": data, "loss": loss, "loop": loop}
 
 
+def choose_workers(device: str) -> int:
+    """Return the number of loader processes. Training on a CPU needs all cores itself."""
+    return 0 if device == "cpu" else min(MOST_WORKERS, cores() - 1)
+
+
 def choose_controls(survey: Survey) -> Controls:
     """Return the controls at which the restoration network starts: the usual damage of the sources."""
     estimates = [found for low in survey.lows if (found := estimate_image_damage(low))]
@@ -128,7 +137,7 @@ def choose_sd21_settings(bundle: Bundle, survey: Survey, folder: Path, device: s
     if not side:
         raise RecipeError(f"the good files are {survey.side_px} pixels on a side; this model needs {SD21_GRID_PX}")
     data: dict[str, Any] = {"lists": None, **survey.places, **choose_holdout(survey, takes_scenes=bool(survey.scale))}
-    data |= {"crop_px": side, "workers": 0}
+    data["crop_px"] = side
     if survey.scale:
         data["enlarge"] = None
     if device == "cpu":

@@ -175,7 +175,8 @@ def crop_parts(batch: Batch, name: str, side_px: int, *images: Tensor) -> list[T
     which makes blocks of 8 x 8 pixels, would learn to print it.
     """
     space = batch.high.shape[-1] - side_px
-    downs, rights = (batch.integers(f"{name}/{axis}", 0, max(1, space)).tolist() for axis in ("y", "x"))
+    offsets = (batch.draws.list_integers(f"{name}/{axis}", 0, max(1, space)) for axis in ("y", "x"))
+    downs, rights = ([offset for offset in axis for _ in range(batch.frames)] for axis in offsets)
     return [
         torch.stack([p[:, y : y + side_px, x : x + side_px] for p, y, x in zip(image, downs, rights, strict=True)])
         for image in images
