@@ -25,6 +25,9 @@ from train.settings.recipe import Recipe
 
 RUN_FORMAT = 1
 BEST = "best.pt"
+ADVERSARY = "adversary"
+"""The turn of the discriminators in the stage "adversarial"."""
+
 FREE = {
     "name",
     "sd21.tagger",
@@ -49,11 +52,7 @@ class TrainState:
         self, modules: dict[str, nn.Module], rates: dict[str, float], config: LoopConfig, items_per_step: int
     ) -> None:
         self.modules, self.items_per_step, self.step = modules, items_per_step, 0
-        optimizer = Muon if config.optimizer == "muon" else torch.optim.AdamW
-        self.optimizers: dict[str, torch.optim.Optimizer] = {
-            name: optimizer(trainable(module).values(), rates[name], weight_decay=config.weight_decay)
-            for name, module in modules.items()
-        }
+        self.optimizers = {name: build_optimizer(name, module, rates[name], config) for name, module in modules.items()}
         self.ema = config.ema
         self.average: dict[str, Tensor] = {}
 
@@ -126,6 +125,14 @@ class TrainState:
         for name, tensor in self.average.items():
             tensor.copy_(content["average"][name])
         self.step = content["step"]
+
+
+def build_optimizer(turn: str, module: nn.Module, rate: float, config: LoopConfig) -> torch.optim.Optimizer:
+    weights = trainable(module).values()
+    if turn == ADVERSARY:  # little momentum, since what it judges keeps changing
+        return torch.optim.AdamW(weights, rate, betas=(0.5, 0.99), weight_decay=0)
+    optimizer = Muon if config.optimizer == "muon" else torch.optim.AdamW
+    return optimizer(weights, rate, weight_decay=config.weight_decay)
 
 
 def trainable(module: nn.Module) -> dict[str, nn.Parameter]:

@@ -42,13 +42,13 @@ HELD_OUT_PX = 512
 log = logging.getLogger(__name__)
 
 
-class Sample[Caption: (str, list[str])](NamedTuple):
+class Sample[Caption: (str, tuple[str, ...])](NamedTuple):
     """Hold one sample.
 
     low: the low quality enlarged again, high: the truth, both (T, 3, crop, crop) in [-1, 1], T = 1 for images.
 
     caption: what stands in a text file beside the image or video, else nothing. A batch is one too: (B, T, 3, crop,
-    crop) and a list of captions.
+    crop) and a tuple of captions.
     """
 
     low: Tensor
@@ -219,20 +219,15 @@ def middles(sources: Sources, config: DataConfig) -> list[tuple[Path, NDArray[np
     return images
 
 
-def collate(samples: list[Sample[str]]) -> Sample[list[str]]:
-    low, high = (torch.stack(tensors) for tensors in zip(*(sample[:2] for sample in samples), strict=True))
-    return Sample(low, high, [sample.caption for sample in samples])
-
-
 def training_batches(
-    samples: Dataset[Sample[str]],
+    samples: Dataset[Any],
     batch: int,
     first_step: int,
     workers: int,
     rank: int = 0,
     world: int = 1,
     pins: bool = False,
-) -> abc.Generator[Sample[list[str]]]:
+) -> abc.Generator[Any]:
     """Yield batches from step `first_step` on, in the order of the items: a resumed run reads what it would have read.
 
     Step s takes `batch * world` items from number s * batch * world on; process `rank` of `world` gets its share of
@@ -247,7 +242,6 @@ def training_batches(
         batch_sampler=(list(range(start, start + batch)) for start in starts),
         num_workers=workers,
         worker_init_fn=_prepare_worker,
-        collate_fn=collate,
         pin_memory=pins,
         **options,
     )

@@ -27,7 +27,7 @@ def migrate_recipe(tables: dict[str, Any]) -> tuple[dict[str, Any], list[str]]:
         mixture = data.get("mixture")
         if isinstance(mixture, dict):
             data["mixture"] = {RENAMED_DEGRADATIONS.get(name, name): share for name, share in mixture.items()}
-    is_cascade = tables.get("model") == "cascade"
+    is_cascade = tables.get("model") == "cascade" and tables.get("stage") != "adversarial"
     loss = tables.get("loss")
     if isinstance(loss, dict):
         dropped += _drop_losses(loss, is_cascade)
