@@ -11,10 +11,23 @@ from cli.model_options import choice_options
 from cli.printing import say, write
 
 BENCH = "Measurement"
+COLUMNS = {
+    "case": "case", "program": "program", "steady_fps": "fps", "speedup": "speed-up", "first_frame_s": "start, s",
+    "gpu_percent": "GPU, %", "gpu_mb": "VRAM, MB",
+}  # fmt: skip
 
 
 @command()
 @click.argument("source", required=False, type=click.Path(path_type=Path))
+@option(
+    BENCH,
+    "--case",
+    "cases",
+    type=click.Choice(["x4", "x2", "sd21", "sd21-compiled"]),
+    multiple=True,
+    help="Measure only this on a CUDA or ROCm GPU; repeatable. x4 and x2 are the default job beside realesr-general "
+    "in the usual loop and the encoder alone. sd21 runs beside plain diffusers, with seeded weights.",
+)
 @option(
     BENCH,
     "--against",
@@ -36,7 +49,7 @@ BENCH = "Measurement"
     BENCH,
     "--frames",
     type=click.IntRange(1),
-    help="Number of frames to upscale.  [default: all of SOURCE; else 96 for x2, 72 for x4]",
+    help="Number of frames to upscale.  [default: all of SOURCE; else 96 for x2, 72 for x4; 384 for a --case]",
 )
 @option(
     BENCH,
@@ -64,7 +77,14 @@ def bench(source: Path | None, against: tuple[str, ...], rounds: int, tune: bool
     """Measure a model here: its size, and whole runs on the video SOURCE or on a synthetic clip.
 
     That is 960x540 to 1080p for the x2 models, else 320x180 to 720p. Every program encodes with x264 medium, CRF 16.
+    On a CUDA or ROCm GPU, a table of the cases x4, x2 and sd21 follows, unless a model or a program is named.
     """
+    cases = values.pop("cases")
+    is_default = not (tune or against) and {values[name] for name in ("model", "precision", "engine")} == {"auto"}
+    if cases and not is_default:
+        raise click.UsageError(
+            "--case measures the defaults; leave out --tune, --against, --model, --precision, --engine"
+        )
     if tune and (source is not None or against or values["frames"]):
         raise click.UsageError("--tune measures by itself; leave SOURCE, --against and --frames out")
     if values["span_file"] and "span" not in against:
@@ -72,20 +92,30 @@ def bench(source: Path | None, against: tuple[str, ...], rounds: int, tune: bool
     if values["peer_frames"] and not set(against) - {"lanczos"}:
         raise click.UsageError("--peer-frames needs --against span, peer or plain")
 
+    from image_core.device.choice import choose_device_name
     from image_core.models.catalogue import resolve_tier
-    from osediff_video.workflow.bench import measure
+    from osediff_video.workflow.bench import gpu, measure
     from osediff_video.workflow.bench import tune as tuning
 
+    row: dict[str, Any] = {}
+    if is_default and (device := choose_device_name(values["device"])).startswith("cuda"):
+        row = gpu.bench_gpu(cases or gpu.USUAL_CASES, device, source, values["frames"], rounds, say)
+    elif cases:
+        raise click.UsageError("--case needs a CUDA or ROCm GPU; osediff-video doctor shows what was found")
     if tune:
         model = "lite" if resolve_tier(values["model"]) == "auto" else values["model"]
         row = tuning.tune(model, report=say)
-    else:
-        row = measure.bench(values.pop("model"), source=source, against=against, rounds=rounds, report=say, **values)
+    elif not cases:
+        row |= measure.bench(values.pop("model"), source=source, against=against, rounds=rounds, report=say, **values)
     if as_json:
         click.echo(json.dumps(row))
         return
+    table = row.pop("table", [])
     for name, value in lines(row, ""):
         write(f"{name:32} {value}")
+    for entry in [COLUMNS, *table] if table else []:
+        case, program, *numbers = ("" if entry.get(key) is None else entry[key] for key in COLUMNS)
+        write(f"{case:28}{program:16}" + "".join(f"{number:>11}" for number in numbers))
 
 
 def lines(row: dict[str, Any], before: str) -> list[tuple[str, object]]:

@@ -250,6 +250,16 @@ def tabulate_temporal_filter() -> str:
     return table(["", "flicker", "detail", "model calls"], body)
 
 
+def format_gpu_table(measured: list[Row]) -> str:
+    """Return what `bench` has measured on a GPU. Each speed-up is that of the case's first program over the row's."""
+    forms = {"steady_fps": ".1f", "speedup": ".2f", "first_frame_s": ".1f", "gpu_percent": ".0f", "gpu_mb": ",.0f"}
+    body = []
+    for row in measured:
+        numbers = ("" if row.get(key) is None else f"{row[key]:{form}}" for key, form in forms.items())
+        body.append([row["case"], row["program"], *numbers])
+    return table(["case", "program", "fps", "our speed-up", "start-up, s", "GPU load, %", "VRAM, MB"], body, 2)
+
+
 def list_model_kinds() -> dict[str, Bundle]:
     """Return a model of each kind. Those that need a download are described as they are after it."""
 

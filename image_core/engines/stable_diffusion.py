@@ -5,7 +5,7 @@ Where not even that fits, tiles go through the whole model one by one, and each 
 """
 
 import copy
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any, cast
 
@@ -27,6 +27,7 @@ from image_core.device.strips import (
 )
 from image_core.device.strips import Step as Layer
 from image_core.device.transfer import download_images, upload, upload_images
+from image_core.engines.compiled import Compilation, compile_networks
 from image_core.engines.feature_blend import mix_features
 from image_core.engines.interface import Previous, Step
 from image_core.engines.runner import DECODING, Span
@@ -34,6 +35,7 @@ from image_core.engines.torch_generator import TorchGenerator, report_share
 from image_core.engines.unet_tiles import predict_noise_in_tiles
 from image_core.generator import Generator, KLAutoencoder, dtype_of
 from image_core.images import LATENT_PX, Values, check_finite
+from image_core.networks.normalization import use_fast_norms
 from image_core.step import Transform
 
 STEPS_AFTER_BLEND = 3
@@ -113,6 +115,14 @@ class StableDiffusionGenerator(TorchGenerator):
     """
 
     planner: StripPlanner
+    compilation: Compilation | None = None
+
+    def tune_for_cuda(self, report: Callable[[str], None]) -> None:
+        """Use faster norms, and replay the UNet as a graph. From now on, each step says whether it is compiled."""
+        self.compilation = Compilation(report, is_wanted=False)
+        is_folded = not any(getattr(block, "time_emb_proj", None) for block in self.generator.unet.modules())
+        use_fast_norms(self.generator if is_folded else cast(nn.Module, self.generator.autoencoder))
+        compile_networks(self.generator, self.compilation, replays_unet=is_folded)
 
     def create_planner(self, bytes_per_pixel: int) -> StripPlanner:
         """Return the planner that its model must use."""
@@ -126,6 +136,8 @@ class StableDiffusionGenerator(TorchGenerator):
         return split_into_strips(cast(KLAutoencoder, self.generator.autoencoder), layout)
 
     def select_generator(self, step: Step, image: Tensor, span: Span = None) -> Generator:
+        if self.compilation:
+            self.compilation.is_wanted = bool(step.options.compile)
         if not step.workload.in_strips:
             return self.generator
         split = copy_module(self.generator)

@@ -8,6 +8,7 @@ from torch import Tensor
 
 from image_core.device.tiling import even_tile, run_tiled
 from image_core.device.transfer import download_images, upload_images
+from image_core.engines.compiled import Compilation, compile_networks
 from image_core.engines.interface import Convolutions, Engine, ImageNetwork, LoadSpec, Progress
 from image_core.engines.stable_diffusion import StableDiffusionGenerator
 from image_core.engines.torch_generator import TorchGenerator
@@ -42,11 +43,12 @@ class TorchEngine(Engine):
 
     def load_generator(self) -> TorchGenerator:
         generator = self.spec.module or read_generator(self)
-        if self.spec.options.compile:
-            from image_core.engines.compiled import compile_networks
-
-            compile_networks(generator, self.spec.report)
-        return wrap_generator(generator, self.spec.device)
+        runner = wrap_generator(generator, self.spec.device)
+        if isinstance(runner, StableDiffusionGenerator) and runner.device.type == "cuda" and not self.spec.module:
+            runner.tune_for_cuda(self.spec.report)
+        elif self.spec.options.compile:
+            compile_networks(generator, Compilation(self.spec.report))
+        return runner
 
     def load_image_network(self, denoise: float) -> ImageNetwork:
         return wrap_community_network(read_community_network(self.spec, denoise), self.spec)

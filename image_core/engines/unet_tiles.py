@@ -1,6 +1,7 @@
 """Run the UNet of Stable Diffusion in the tiles of OSEDiff's authors: it was trained on images of 512 px."""
 
 from collections.abc import Callable
+from functools import lru_cache
 
 import torch
 from torch import Tensor
@@ -28,7 +29,7 @@ def predict_noise_in_tiles(
         return predict(latent)
     side = min(TILE, rows, columns)
     overlap = min(OVERLAP, side // 2)  # theirs never ends on less than OVERLAP rows
-    weight = make_tile_weights(side).to(latent.device)
+    weight = make_tile_weights(side, latent.device)
     total, weights = torch.zeros_like(latent), torch.zeros_like(latent)
     places = [(top, left) for left in starts(columns, side, overlap) for top in starts(rows, side, overlap)]
     for done, (top, left) in enumerate(places, 1):
@@ -39,10 +40,11 @@ def predict_noise_in_tiles(
     return total / weights
 
 
-def make_tile_weights(side: int) -> Tensor:
+@lru_cache(4)  # each upload would wait for the device
+def make_tile_weights(side: int, device: torch.device) -> Tensor:
     """Return the weights of a tile, (side, side). Their middle lies half a row below that of the tile, as theirs."""
     position = torch.arange(side, dtype=torch.float64)
     row, column = (
         torch.exp(-(((position - middle) / side) ** 2) / (2 * VARIANCE)) for middle in (side / 2, side / 2 - 0.5)
     )
-    return (torch.outer(row, column) / (2 * torch.pi * VARIANCE)).float()
+    return (torch.outer(row, column) / (2 * torch.pi * VARIANCE)).float().to(device)

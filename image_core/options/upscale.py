@@ -107,10 +107,11 @@ class UpscaleOptions:
         64, help="Pixels that neighbouring tiles share, a multiple of 8.",
         group=LOADING, rare=True, web=False, commands=(),
     )
-    compile: bool = option(
-        False, help="Speed up the torch backend with torch.compile. Takes about a minute for each new resolution, "
+    compile: bool | None = option(
+        None, help="Speed up the torch backend with torch.compile. Takes a minute or two for each new resolution, "
         "then is cached; needs a C++ compiler, on CUDA triton. Where it fails, the model runs as it is.",
-        group=LOADING, rare=True, web=False, needs=(needs.LATENT,),
+        unset="only for long jobs of sd21 and pisa-sr on CUDA", before=False,
+        group=LOADING, rare=True, web=False, needs=(needs.LATENT.when(True),),
     )
     fast: bool = option(
         False, help="Skip the UNet: lite looks softer and is hardly faster. For speed, use "
@@ -247,7 +248,7 @@ PUBLISHED_SETTINGS = ("scale", "prompt", "prompt_mode", "color_fix")
 def diffusion_settings(options: UpscaleOptions) -> list[str]:
     """Return the flags of the settings that are given and that only a one-step model has."""
     specs = (spec for spec in specs_of(UpscaleOptions) if spec.diffusion)
-    return [spec.flag for spec in specs if getattr(options, spec.name) != spec.default]
+    return [spec.flag for spec in specs if spec.list_needs(getattr(options, spec.name))]
 
 
 def list_latent_flags(options: object) -> list[str]:

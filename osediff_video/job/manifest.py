@@ -21,7 +21,7 @@ from osediff_video.migrations.weights import map_former_digest
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.specs import option_specs
 from osediff_video.options.video import VideoOptions
-from osediff_video.planning.method import name_gpu, resolve_temporal
+from osediff_video.planning.method import choose_compile, name_gpu, resolve_temporal
 from osediff_video.planning.plan import VideoPlan, get_detected
 from osediff_video.shots.overrides import choose_detail_every, is_multi_frame
 from osediff_video.sources.detected import Detected
@@ -235,6 +235,7 @@ def build_manifest(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
                 raise OutputError(f"{values[name]}: cannot be read ({error})") from error
     values["fuse"] = is_multi_frame(plan.options, upscaler)  # whatever another machine would choose
     values["detail_every"] = choose_detail_every(plan.options, upscaler)
+    values["compile"] = choose_compile(plan, upscaler)
     values["from_preset"] = bundled_preset(plan.options.from_preset)
     stages = list(filter(None, (*plan.stages, plan.interpolation)))
     values |= {"stages": [stage_record(stage) for stage in stages]} if stages else {}
@@ -246,8 +247,8 @@ def build_manifest(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
         "workload": asdict(upscaler.scheduler.workload_for(*plan.upscaled_size)),
     }
     usual = list_defaults(settings)
-    usual += [name for name in ("fuse", "detail_every") if getattr(plan.options, name) is None]
     usual += ["temporal"] if is_automatic else []
+    usual += [name for name in ("fuse", "detail_every", "compile") if (images | video)[name] is None]
     usual += list_encoder_defaults(plan.encoding, plan.encoder.options)
     # the source's own colour tags are no choice: read otherwise, they would change the colours in mid-video
     usual += [name for name in DERIVED if name != "color" or plan.encoder.color != plan.info.color]

@@ -1,6 +1,8 @@
-"""Decide what `--temporal auto` stands for in a job, and describe how a job computes."""
+"""Decide what `--temporal auto` stands for in a job and whether it compiles, and describe how a job computes."""
 
+import math
 from dataclasses import replace
+from importlib.util import find_spec
 
 from image_core.device.choice import is_large_gpu
 from image_core.engines.vulkan.gpus import find_gpu
@@ -8,6 +10,8 @@ from image_core.upscalers.interface import Upscaler
 from osediff_video.options.video import Temporal
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.shots.overrides import choose_detail_every
+
+MIN_COMPILED_PIXELS = 5e9
 
 
 def resolve_temporal(plan: VideoPlan, model: Upscaler) -> VideoPlan:
@@ -29,6 +33,16 @@ def suits_latent_blend(plan: VideoPlan, model: Upscaler) -> bool:
         return False
     is_tiled = model.scheduler.workload_for(*plan.upscaled_size).tile_px is not None
     return not is_tiled and is_large_gpu(model.planner.device)
+
+
+def choose_compile(plan: VideoPlan, model: Upscaler) -> bool | None:
+    """Return True where compiling saves more time than it takes, and otherwise the user's option."""
+    is_suited = model.device_type == "cuda" and model.generative and model.has_latent
+    if model.options.compile is not None or not is_suited:
+        return model.options.compile
+    pixels = (plan.info.frame_count_estimate or 0) * math.prod(plan.upscaled_size)
+    is_whole = model.scheduler.workload_for(*plan.upscaled_size).tile_px is None
+    return True if pixels >= MIN_COMPILED_PIXELS and is_whole and find_spec("triton") else None
 
 
 def name_gpu(model: Upscaler) -> str | None:

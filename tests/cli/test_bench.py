@@ -3,6 +3,9 @@
 import json
 import shutil
 import sys
+from pathlib import Path
+from types import SimpleNamespace
+from unittest.mock import MagicMock
 
 import numpy as np
 import pytest
@@ -14,7 +17,7 @@ from image_core.errors import MediaError, ModelNotFoundError
 from image_core.models.catalogue import find_model
 from image_core.models.load_generator import load_generator
 from image_core.networks.compact.export import read_compact
-from osediff_video.workflow.bench import complexity, measure, parts, peers, programs, tune, whole_runs
+from osediff_video.workflow.bench import complexity, gpu, measure, parts, peers, programs, stopwatch, tune, whole_runs
 from tests.cli.test_cli import run
 from tests.support.media_files import sample_image, write_video
 
@@ -66,7 +69,7 @@ def test_a_plain_loop_keeps_every_frame(video, tmp_path):
 
 
 def python(code):
-    return programs.Program([sys.executable, "-c", code])
+    return programs.Program([sys.executable, "-c", code], Path())
 
 
 def test_a_run_is_a_whole_process_and_its_failure_one_line():
@@ -80,17 +83,19 @@ def test_a_run_is_a_whole_process_and_its_failure_one_line():
 def test_programs_run_in_turns_and_are_compared_by_round(monkeypatch, tmp_path):
     seen, times = [], iter([4.0, 2.0, 7.0, 2.0, 2.0, 5.0, 3.0, 1.0, 6.0])
 
-    def whole_process(name):
-        seen.append(name)
+    def whole_process(program, _):
+        seen.append(name := program.command[0])
         write_video(tmp_path / "result.mp4", [512 * n for n in range(2 if name == "span" else 5)], size=(32, 48))
-        return whole_runs.Run(next(times), 1.0, None, 4.0)
+        return whole_runs.Run(next(times), 1.0, None, 4.0, 0.5)
 
     monkeypatch.setattr(whole_runs, "whole_process", whole_process)
     names = ["upscale", "lanczos", "span"]
-    row = whole_runs.runs_of({name: name for name in names}, tmp_path / "result.mp4", 3, lambda _: None)
+    named = {name: programs.Program([name], tmp_path / "result.mp4") for name in names}
+    row = whole_runs.runs_of(named, 3, lambda _: None)
     assert seen == names * 3
     assert row["upscale"] == {
-        "frames": 5, "fps": 1.67, "mp_per_s": 0.0, "seconds": 3.0, "cpu_s": 1.0, "peak_mb": None, "first_frame_s": 4.0
+        "frames": 5, "fps": 1.67, "mp_per_s": 0.0, "seconds": 3.0, "cpu_s": 1.0, "peak_mb": None, "first_frame_s": 4.0,
+        "steady_s": 0.5, "steady_fps": 8.0, "gpu_percent": None, "gpu_mb": None,
     }  # fmt: skip
     assert row["lanczos"]["upscale_takes_by_round"] == [2, 1, 3] and row["lanczos"]["upscale_takes"] == 2
     assert row["times_as_fast"] == 0.5 and row["by_round"] == [0.5, 1, 0.33]
@@ -112,6 +117,41 @@ def test_what_cannot_run_is_refused_before_the_work(video, monkeypatch):
     assert "onnxruntime" in run("bench", "--against", "span", "--span", video, code=1)
     assert "add that" in run("bench", "--span", video, code=2)
     assert "--peer-frames needs" in run("bench", "--against", "lanczos", "--peer-frames", 2, code=2)
+
+
+def test_the_load_is_a_median_and_the_memory_a_peak(monkeypatch):
+    log = "utilization.gpu [%], memory.used [MiB]\n0 %, 100 MiB\n80 %, 1000 MiB\n90 %, 900 MiB\n"
+    sampler = MagicMock()
+    sampler.return_value.__enter__.return_value.communicate.return_value = log, None
+    monkeypatch.setattr(stopwatch.shutil, "which", lambda name: name)
+    monkeypatch.setattr(stopwatch.subprocess, "Popen", sampler)
+    with stopwatch.watching_gpu("GPU-1") as usage:
+        assert usage == {}
+    assert usage == {"gpu_percent": 80, "gpu_mb": 1049}
+
+
+def test_each_row_of_a_gpu_is_compared_with_ours_of_its_case(monkeypatch):
+    def time_job(case, *_):
+        rates = {"upscale": 60.0, "peer": 20.0} if case == "x4" else {"upscale": 90.0, "peer": 180.0}
+        return [{"case": case, "program": name, "steady_fps": fps} for name, fps in rates.items()]
+
+    monkeypatch.setattr("image_core.device.choice.choose_device_name", lambda _: "cuda:0")
+    monkeypatch.setattr(torch.cuda, "get_device_properties", lambda _: SimpleNamespace(name="a card", uuid="1"))
+    monkeypatch.setattr(gpu, "time_job", time_job)
+    rows = [line.split() for line in run("bench", "--case", "x4", "--case", "x2").splitlines()[-4:]]
+    assert [row[-1] for row in rows] == ["1.0", "3.0", "1.0", "0.5"]
+    assert "--case" in run("bench", "--case", "x4", "--model", "fast", code=2)
+
+
+def test_a_case_needs_a_gpu():
+    assert "GPU" in run("bench", "--case", "x4", "--device", "cpu", code=2)
+
+
+@pytest.mark.slow
+def test_the_programs_of_a_gpu_case_run_on_a_cpu(video):
+    rows = list(gpu.time_job("x2", "cpu", "", video, 4, 1, lambda _: None))
+    assert [row["frames"] for row in rows] == [4, 2, 4, 4, 2]
+    assert all(row["steady_fps"] for row in rows)
 
 
 def test_the_fastest_that_is_exact_is_written_for_later_runs(monkeypatch):

@@ -32,6 +32,8 @@ from image_core.device.offload import Room  # noqa: E402
 from image_core.generator import Generator  # noqa: E402
 from image_core.models.catalogue import EMBEDDED  # noqa: E402
 from image_core.networks.compact.step import warp as warp_frames  # noqa: E402
+from image_core.networks.normalization import use_fast_norms  # noqa: E402
+from image_core.networks.unet_folding import fold  # noqa: E402
 from image_core.upscalers.seedvr2_planner import SeedVR2Planner  # noqa: E402
 from osediff_video.run import segments as missing_segments  # noqa: E402
 from tests.support.community_models import compact, write_model  # noqa: E402
@@ -177,8 +179,13 @@ def images_and_videos() -> dict[str, object]:
         kind = "cascade" if "lite" in words else "image"
         results[f"{kind} {name}"] = differing(of_the_cpu(image, words), image(words, KIND))
     for name, words in HALF_WAYS.items():
-        # in 16 bits the chunked attention rounds otherwise than the fused one, so the CPU takes the device's
-        with patch("image_core.device.attention.has_fused_attention", lambda _: KIND == "cuda"):
+        # in 16 bits each attention and norm rounds in its own way, so the CPU takes the device's
+        with (
+            patch("image_core.device.attention.has_fused_attention", lambda _: KIND == "cuda"),
+            patch(
+                "image_core.engines.torch.fold", lambda one: use_fast_norms(fold(one)) if KIND == "cuda" else fold(one)
+            ),
+        ):
             expected = image(words, "cpu")
         results[f"half {name}"] = differing(expected, image(words, KIND))
     for name, words in VIDEO_WAYS.items():

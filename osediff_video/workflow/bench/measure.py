@@ -19,6 +19,7 @@ from osediff_video.sources.open import open_source
 from osediff_video.workflow.bench.clip import COMPACT_CLIP, FRAMES, HEIGHT, SCALE, WIDTH, first_frames, write_clip
 from osediff_video.workflow.bench.complexity import COUNTED_PX, count_complexity
 from osediff_video.workflow.bench.parts import list_parts
+from osediff_video.workflow.bench.peers import CRF, PRESET
 from osediff_video.workflow.bench.programs import check_installed, lanczos_command, loop_command, upscale_command
 from osediff_video.workflow.bench.whole_runs import runs_of
 
@@ -66,15 +67,16 @@ def bench(
         info = open_source(video, VideoOptions())[0].info
         size = scale * info.height, scale * info.width
         flags = [f"--model={path}", f"--scale={scale}", f"--device={device}", f"--precision={precision}"]
+        flags += [f"--engine={engine}", "--codec=x264", f"--crf={CRF}", f"--preset={PRESET}", "--pix-fmt=yuv420p"]
         known = {
-            "upscale": upscale_command(video, target, [*flags, f"--engine={engine}"]),
+            "upscale": upscale_command(video, target, flags),
             "lanczos": lanczos_command(video, target, size),
             "span": loop_command("span", short, target, size, str(span_file)),
             "peer": loop_command("peer", short, target, size),
             "plain": loop_command("plain", short, target, path, scale),
         }
         row["size"] = f"{info.width}x{info.height} to {size[1]}x{size[0]}"
-        return row | runs_of({name: known[name] for name in ("upscale", *others)}, target, rounds, report)
+        return row | runs_of({name: known[name] for name in ("upscale", *others)}, rounds, report)
 
 
 def model_facts(choice: Choice, report: Report) -> dict[str, Any]:

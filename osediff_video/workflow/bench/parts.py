@@ -71,11 +71,16 @@ def share_of_peak(done: Mapping[str, float], peaks: Mapping[str, float], seconds
 
 def median_seconds(work: Callable[[], Any], device: torch.device, rounds: int) -> float:
     """Return the median time of calls after one that prepares."""
+    time_calls(work, device, 1)
+    return time_calls(work, device, rounds)
+
+
+def time_calls(work: Callable[[], Any], device: torch.device, count: int) -> float:
     seconds = []
-    for _ in range(1 + rounds):
+    for _ in range(count):
         started = time.perf_counter()
         work()
         if device.type == "cuda":
             torch.cuda.synchronize(device)
         seconds.append(time.perf_counter() - started)
-    return statistics.median(seconds[1:])
+    return statistics.median(seconds)

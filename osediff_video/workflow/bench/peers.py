@@ -6,52 +6,102 @@ Each function is one whole process: `python -c "from osediff_video.workflow.benc
 """
 
 import importlib.util
-import sys
-from collections.abc import Callable
+import os
+from collections.abc import Callable, Iterable
+from contextlib import redirect_stdout
+from itertools import islice
 from pathlib import Path
-from typing import cast
+from typing import Any, cast
 
 import av
 import numpy as np
+from av.video.frame import PictureType
 
+from image_core.device.memory import Size
+from image_core.device.own_process import setting_up
 from image_core.device.processor import cores
 from image_core.errors import ModelNotFoundError
+from image_core.models.catalogue import find_model, installed
+from image_core.networks.community.compact_weights import find_main_file
 from image_core.networks.community.providers import import_runtime
 from image_core.options.upscale import UpscaleOptions
+from osediff_video.options.video import VideoOptions
 from osediff_video.types import ImageArray
 
 CRF, PRESET = 16, "medium"
 FIRST_FRAME = "first frame"
 PEER = "realesr-animevideov3-x4"
+GENERAL = "realesr-general"
+HELD_PIXELS = 10**9
+Options = dict[str, str]
 Enlarge = Callable[[ImageArray], ImageArray]
 
 
-def loop(source: Path, target: Path, enlarge: Enlarge, size: tuple[int, int] | None = None) -> int:
+def loop(source: Path, target: Path, enlarge: Enlarge, size: Size | None = None, x264: Options | None = None) -> int:
     """Decode, upscale and encode one frame after another, and return how many there were.
 
     size: height and width of the result, where the network has another factor.
     """
-    count = 0
-    with av.open(str(source)) as reader, av.open(str(target), "w") as writer:
-        video = reader.streams.video[0]
-        stream = None
-        for frame in reader.decode(video):
-            large = enlarge(cast(ImageArray, frame.to_ndarray(format="rgb24")))
-            if stream is None:
-                stream = writer.add_stream("libx264", rate=video.average_rate)
-                stream.codec_context.options = {"crf": str(CRF), "preset": PRESET}
-                stream.codec_context.height, stream.codec_context.width = size or large.shape[:2]
-                stream.codec_context.pix_fmt = "yuv420p"
-                stream.codec_context.time_base = video.time_base
-                sys.stdout.write(f"{FIRST_FRAME}\n")
-                sys.stdout.flush()
-            result = av.VideoFrame.from_ndarray(large, "rgb24")
-            result.pts, result.time_base = frame.pts, frame.time_base
-            writer.mux(stream.encode(result))
-            count += 1
-        if stream is not None:
-            writer.mux(stream.encode())
+    with av.open(str(source)) as reader:
+        images = (cast(ImageArray, frame.to_ndarray(format="rgb24")) for frame in reader.decode(video=0))
+        frames = (av.VideoFrame.from_ndarray(enlarge(image), "rgb24") for image in images)
+        return write_frames(frames, str(target), reader.streams.video[0].average_rate, size, x264)
+
+
+def write_frames(
+    frames: Iterable[av.VideoFrame], target: str, rate: Any, size: Size | None, x264: Options | None
+) -> int:
+    """Encode frames, and return their number. For the null device, they are only converted to YUV."""
+    is_dropped = target == os.devnull
+    with av.open(target, "w", "null" if is_dropped else None) as writer:
+        options = {} if is_dropped else x264 or {"crf": str(CRF), "preset": PRESET}
+        stream = writer.add_stream("rawvideo" if is_dropped else "libx264", rate, options)
+        for count, frame in enumerate(frames, 1):
+            if count == 1:
+                stream.codec_context.height, stream.codec_context.width = size or (frame.height, frame.width)
+                os.write(1, f"{FIRST_FRAME}\n".encode())
+            frame.pts = count - 1
+            frame.time_base = 1 / rate
+            frame.pict_type = PictureType.NONE  # a decoded frame would dictate its type
+            writer.mux(stream.encode(frame))
+        writer.mux(stream.encode())
+    os.write(1, b"done\n")
     return count
+
+
+def encoder(source: str, target: str, x264: Options) -> int:
+    """Encode the first frames of a video from memory: no job with one such encoder is faster."""
+    with av.open(source) as reader:
+        video = reader.streams.video[0]
+        video.codec_context.thread_type = "AUTO"
+        frames = list(islice(reader.decode(video), HELD_PIXELS // (video.width * video.height)))
+        return write_frames(frames, target, video.average_rate, None, x264)
+
+
+def general(source: str, target: str, size: Size, device: str, x264: Options) -> int:
+    """Upscale with realesr-general as Real-ESRGAN's script does: in torch, and on a GPU in fp16.
+
+    Where it is not installed, its weights are seeded. A smaller factor than 4 is resized on the device.
+    """
+    import torch
+
+    from image_core.networks.community.compact_network import Compact
+    from image_core.networks.community.torch_network import read_state
+
+    torch.manual_seed(0)
+    network = Compact(width=64, depth=33, scale=4)
+    if GENERAL in installed():
+        network.load_state_dict(read_state(find_main_file(find_model(GENERAL))))
+    dtype = torch.float32 if device == "cpu" else torch.float16
+    network.to(device, dtype).requires_grad_(False)
+
+    def enlarge(image: ImageArray) -> ImageArray:
+        large = network(torch.from_numpy(image).to(device, dtype).permute(2, 0, 1)[None] / 255)
+        if large.shape[2:] != size:
+            large = torch.nn.functional.interpolate(large, size, mode="area")
+        return (255 * large[0]).round().byte().permute(1, 2, 0).contiguous().cpu().numpy()
+
+    return loop(Path(source), Path(target), enlarge, size, x264)
 
 
 def plain(source: str, target: str, model: str = "lite", scale: float = 4) -> int:
@@ -60,6 +110,19 @@ def plain(source: str, target: str, model: str = "lite", scale: float = 4) -> in
 
     upscaler = load_upscaler(model, UpscaleOptions(scale), engine="torch")
     return loop(Path(source), Path(target), lambda image: upscaler([image])[0])
+
+
+def unencoded(source: str, target: str, model: str, scale: float, device: str) -> None:
+    """Run a job of ours whose raw frames go to `target`, the null device."""
+    with setting_up():
+        from osediff_video.api.video import upscale
+
+    def report(progress: Any) -> None:
+        os.write(1, f"{FIRST_FRAME if progress.frames == 1 else progress.frames}\n".encode())
+
+    with Path(target).open("w") as null, redirect_stdout(null):
+        raw = VideoOptions(pipe_format="y4m")
+        upscale(source, "-", model=model, scale=scale, device=device, video=raw, progress=report)
 
 
 def peer(source: str, target: str, size: tuple[int, int] | None = None) -> int:

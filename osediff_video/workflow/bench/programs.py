@@ -1,5 +1,6 @@
 """Build the command lines that `bench` times. All of them encode with x264 at the same settings."""
 
+import os
 import shutil
 import sys
 from collections.abc import Sequence
@@ -12,30 +13,36 @@ from osediff_video.workflow.bench.peers import CRF, FIRST_FRAME, PRESET, onnx_ne
 
 @dataclass(frozen=True)
 class Program:
-    """Hold a command line. mark: what it prints when its first frame goes to the encoder."""
+    """Hold a command line.
+
+    counted: a video with as many frames as it makes. mark: what it prints when its first frame goes to the encoder.
+    """
 
     command: Sequence[str]
+    counted: Path
     mark: str = FIRST_FRAME
 
 
 def upscale_command(source: Path, target: Path, flags: Sequence[str]) -> Program:
     """Return `osediff-video upscale` as a user runs it."""
-    encoding = ["--codec", "x264", "--crf", str(CRF), "--preset", PRESET, "--pix-fmt", "yuv420p"]
     command = [sys.executable, "-m", "osediff_video", "upscale", str(source), "-o", str(target), "--overwrite"]
-    return Program([*command, "--json", *encoding, *flags], '"progress"')
+    return Program([*command, "--json", *flags], target, '"progress"')
 
 
 def lanczos_command(source: Path, target: Path, size: tuple[int, int]) -> Program:
     """Return FFmpeg's Lanczos to a height and width: the least that an upscaler can take."""
     scale = ["-vf", f"scale={size[1]}:{size[0]}:flags=lanczos"]
     encoding = ["-c:v", "libx264", "-crf", str(CRF), "-preset", PRESET, "-pix_fmt", "yuv420p"]
-    return Program(["ffmpeg", "-v", "error", "-i", str(source), "-an", "-sn", *scale, *encoding, str(target)])
+    return Program(
+        ["ffmpeg", "-v", "error", "-y", "-i", str(source), "-an", "-sn", *scale, *encoding, str(target)], target
+    )
 
 
 def loop_command(function: str, source: Path, target: Path, *arguments: object) -> Program:
     """Return a call of a function of `peers`."""
     call = f"{function}(*{(str(source), str(target), *arguments)!r})"
-    return Program([sys.executable, "-c", f"from osediff_video.workflow.bench.peers import {function}; {call}"])
+    command = [sys.executable, "-c", f"from osediff_video.workflow.bench.peers import {function}; {call}"]
+    return Program(command, source if target == Path(os.devnull) else target)
 
 
 def check_installed(against: Sequence[str], span_file: Path | None) -> None:

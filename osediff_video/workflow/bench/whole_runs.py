@@ -18,12 +18,15 @@ from osediff_video.workflow.bench.programs import Program
 
 @dataclass(frozen=True)
 class Run:
-    """Hold what one process took; None where that is not known. cpu_s: of all its cores."""
+    """Hold what one process took; None where unknown. cpu_s: of all its cores. steady_s: after its first frame."""
 
     seconds: float
     cpu_s: float | None
     peak_mb: float | None
     first_frame_s: float | None = None
+    steady_s: float | None = None
+    gpu_percent: float | None = None
+    gpu_mb: float | None = None
 
     def seconds_for(self, frames: int, done: int) -> float:
         """Extrapolate from `done` frames to `frames`, counting the start once."""
@@ -33,17 +36,16 @@ class Run:
 
 
 def runs_of(
-    programs: Mapping[str, Program], target: Path, rounds: int, report: Callable[[str], None]
+    programs: Mapping[str, Program], rounds: int, report: Callable[[str], None], gpu: str = ""
 ) -> dict[str, Any]:
-    """Return the medians of each program, and how "upscale" compares with the others. target: what all write."""
+    """Return the medians of each program, and how "upscale" compares with the others. gpu: its UUID."""
     runs: dict[str, list[Run]] = {name: [] for name in programs}
     written = {}
     for number in range(rounds):
         for name, program in programs.items():
             report(f"run {number + 1} of {rounds}: {name}")
-            target.unlink(missing_ok=True)
-            runs[name].append(whole_process(program))
-            written[name] = content(target)
+            runs[name].append(whole_process(program, gpu))
+            written[name] = content(program.counted)
     frames = written["upscale"][0]
     row: dict[str, Any] = {"frames": frames, "rounds": rounds}
     row |= {name: medians(several, *written[name]) for name, several in runs.items()}
@@ -66,6 +68,7 @@ def medians(runs: Sequence[Run], frames: int, megapixels: float) -> dict[str, An
     return {
         "frames": frames,
         "fps": round(frames / seconds, 2),
+        "steady_fps": middle([run.steady_s and (frames - 1) / run.steady_s for run in runs]),
         "mp_per_s": round(megapixels / seconds, 2),
         **{field.name: middle([getattr(run, field.name) for run in runs]) for field in fields(Run)},
     }
@@ -77,9 +80,9 @@ def middle(values: Sequence[float | None]) -> float | None:
     return round(statistics.median(known), 2) if len(known) == len(values) else None
 
 
-def whole_process(program: Program) -> Run:
+def whole_process(program: Program, gpu: str = "") -> Run:
     """Run a program and return what it took. Raises MediaError with its last line if it fails."""
-    command = [sys.executable, "-I", "-S", stopwatch.__file__, program.mark, *program.command]
+    command = [sys.executable, "-I", "-S", stopwatch.__file__, program.mark, gpu, *program.command]
     done = subprocess.run(command, capture_output=True, check=False)
     if done.returncode:
         lines = done.stderr.decode(errors="replace").strip().splitlines() or ["no message"]

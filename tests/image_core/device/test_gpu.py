@@ -4,12 +4,14 @@ Needs CUDA: `pytest -m gpu`. With OSEDIFF_REQUIRE_GPU=1 a machine without it fai
 """
 
 import os
+from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
 import pytest
 import torch
 
 from image_core.device.free_memory import free_bytes
+from image_core.device.graphs import MAX_GRAPHS, Replayed
 from image_core.models.catalogue import find_model
 from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.load import load_bundle
@@ -67,3 +69,31 @@ def test_less_memory_takes_smaller_tiles_and_gives_the_same_image(share, tiny_bu
     finally:
         torch.cuda.set_per_process_memory_fraction(1.0)
     assert np.abs(result - expected).mean() < 0.5
+
+
+@torch.inference_mode()
+def test_a_graph_gives_the_same_bits_for_any_shape_and_after_the_weights_have_moved():
+    layer = torch.nn.Conv2d(8, 8, 3).cuda()
+    calls = []
+    replayed = Replayed(lambda image: calls.append(1) or layer(image), layer.parameters())
+    images = [torch.randn(1, 8, side, side).cuda() for side in (16, 16, 16, *range(17, 18 + MAX_GRAPHS), 16)]
+    results = [replayed(image) for image in images[:3]]
+    assert len(calls) == 2  # one to warm up, and one to capture
+    results += [replayed(image) for image in images[3:]]
+    assert all(map(torch.equal, results, map(layer, images)))
+    assert len(replayed.graphs) == MAX_GRAPHS
+    layer.weight.data = 2 * layer.weight
+    assert torch.equal(replayed(images[0]), layer(images[0]))
+
+
+def test_threads_share_a_graph_while_others_are_captured():
+    replayed = Replayed(lambda values: values @ values.mT)
+
+    @torch.inference_mode()
+    def is_right(number):
+        with torch.cuda.stream(torch.cuda.Stream()):
+            values = torch.full((200 + number % 7, 64), float(number), device="cuda")
+            return bool((replayed(values) == 64 * number**2).all())
+
+    with ThreadPoolExecutor(4) as pool:
+        assert all(pool.map(is_right, range(100)))

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 import torch
 
-from image_core.engines.compiled import Compilation, CompiledPart, compile_networks, pad_batch
+from image_core.engines.compiled import Compilation, CompiledPart, compile_networks
 from image_core.errors import ModelNotFoundError
 from image_core.options.upscale import UpscaleOptions
 from osediff_video.api import load_upscaler
@@ -17,11 +17,11 @@ from tests.support.tiny_lite import random_generator, sample_images, upscaler
 PROGRAM = """
 import numpy as np
 from torch._dynamo.utils import counters
-from image_core.engines.compiled import compile_networks
+from image_core.engines.compiled import Compilation, compile_networks
 from tests.support.tiny_lite import random_generator, sample_images, upscaler
 said = []
 images = sample_images(3, 20, 24)
-model = upscaler(compile_networks(random_generator(), said.append), scale=2, batch=2, fast=True)
+model = upscaler(compile_networks(random_generator(), Compilation(said.append)), scale=2, batch=2, fast=True)
 results = model(images)
 exact = upscaler(random_generator(), scale=2, fast=True)(images)
 far = max(int(np.abs(one.astype(int) - other).max()) for one, other in zip(results, exact))
@@ -67,16 +67,11 @@ def as_it_is(monkeypatch):
     return shapes
 
 
-def test_a_smaller_batch_is_padded_and_cut_off(as_it_is):
-    double = part(lambda image, number, text: image * number + text)
-    image, text = torch.arange(12.0).view(4, 3), torch.ones(4, 1)
-    assert torch.equal(double(image, 2, text), 2 * image + 1)
-    assert torch.equal(double(image[:3], 2, text[:3]), 2 * image[:3] + 1)
-    assert as_it_is == [[(4, 3), (), (4, 1)]] * 2
-    double(torch.zeros(1, 5), 2, torch.ones(1, 1))  # of another size
-    assert as_it_is[-1][0] == (1, 5)
-    assert torch.equal(pad_batch(image, 5)[4], image[3]) and pad_batch(image, 2) is image
-    assert pad_batch(text[:1].expand(2, 1), 4).stride() == text[:1].expand(4, 1).stride()
+def test_one_compilation_serves_every_batch(as_it_is):
+    add = part(lambda image, text: image + text)
+    image, text = torch.arange(12.0).view(4, 3), torch.arange(4.0).view(4, 1)
+    assert torch.equal(add(image, text), image + text)
+    assert as_it_is == [[(1, 3), (1, 1)]] * 4
 
 
 def test_weights_in_another_precision_for_once_are_not_compiled(as_it_is):
@@ -116,6 +111,9 @@ def test_it_is_asked_for_by_an_option(as_it_is):
 
 
 def test_every_part_is_compiled(as_it_is):
-    model, plain = upscaler(compile_networks(random_generator()), scale=2), upscaler(random_generator(), scale=2)
+    model, plain = (
+        upscaler(compile_networks(random_generator(), Compilation()), scale=2),
+        upscaler(random_generator(), scale=2),
+    )
     image = sample_images(1, 20, 24)
     assert np.array_equal(model(image), plain(image)) and len(as_it_is) == 3

@@ -1,0 +1,68 @@
+"""Replay a function as a CUDA graph: one launch in place of the hundreds that its kernels would wait for."""
+
+import threading
+from collections.abc import Callable, Iterable
+from functools import lru_cache
+
+import torch
+from torch import Tensor
+
+MAX_GRAPHS = 4
+"""Of one function. They share their memory, which stays reserved."""
+
+
+class Replayed:
+    """Call a function of tensors that returns one tensor. On CUDA, it is captured once for each shape.
+
+    The function must not wait for the device, copy from the host, draw random numbers or change its inputs.
+    weights: the other tensors that it reads. A graph holds their addresses, so it is captured again when they move.
+    """
+
+    def __init__(self, function: Callable[..., Tensor], weights: Iterable[Tensor] = ()) -> None:
+        self.function = function
+        self.weights = list(weights)
+        self.graphs: dict[object, tuple[torch.cuda.CUDAGraph, list[Tensor], Tensor]] = {}
+
+    def __call__(self, *inputs: Tensor) -> Tensor:
+        # a subclass of Tensor, or a mode, would not see the operations of a graph
+        if not inputs[0].is_cuda or not torch.is_inference_mode_enabled() or torch.overrides.has_torch_function(inputs):
+            return self.function(*inputs)
+        key = *((one.shape, one.stride(), one.dtype) for one in inputs), *map(Tensor.data_ptr, self.weights)
+        caller = torch.cuda.current_stream(inputs[0].device)
+        stream = open_stream(inputs[0].device)
+        with _LOCK:
+            if key not in self.graphs:
+                self.capture(key, inputs, stream)
+            graph, slots, output = self.graphs[key]
+            caller.wait_stream(stream)  # the last call, which may come from another stream, is done with the slots
+            for slot, given in zip(slots, inputs, strict=True):
+                slot.copy_(given)
+            graph.replay()
+            result = output.clone()
+            stream.wait_stream(caller)
+        return result
+
+    def capture(self, key: object, inputs: Iterable[Tensor], stream: torch.cuda.Stream) -> None:
+        slots = [one.clone() for one in inputs]
+        pool = next((graph.pool() for graph, _, _ in self.graphs.values()), None)
+        graph = torch.cuda.CUDAGraph()
+        stream.wait_stream(torch.cuda.current_stream(stream.device))
+        with torch.cuda.stream(stream):
+            self.function(*slots)  # libraries set themselves up, which cannot be captured
+            graph.capture_begin(pool, capture_error_mode="thread_local")  # other threads go on using the GPU
+            try:
+                output = self.function(*slots)
+            finally:
+                graph.capture_end()
+        self.graphs[key] = graph, slots, output
+        if len(self.graphs) > MAX_GRAPHS:
+            del self.graphs[next(iter(self.graphs))]
+
+
+_LOCK = threading.RLock()
+
+
+@lru_cache
+def open_stream(device: torch.device) -> torch.cuda.Stream:
+    """Return the stream for captures. torch reuses streams, so it has a priority that no other thread asks for."""
+    return torch.cuda.Stream(device, priority=-1)
