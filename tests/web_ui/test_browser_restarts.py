@@ -53,7 +53,7 @@ def unpack_queue(release, home):
     with tarfile.open(ROOT / f"tests/releases/half_queued_{release}.tar.gz") as archive:
         archive.extractall(home, filter="data")
     (queue,) = (home / ".local/state/osediff/page").glob("*/")
-    for entry in queue.glob("*.json"):
+    for entry in queue.glob("[0-9]*.json"):
         entry.write_text(entry.read_text().replace("HOME", str(home)))
         stored = read_entry(entry)
         os.utime(stored.request.source, ns=(0, stored.stamp[1]))  # an archive rounds it
