@@ -8,8 +8,7 @@ from collections.abc import Callable
 from functools import cache
 
 import torch
-from torch import Tensor, nn
-from torch.nn import functional as F
+from torch import nn
 
 UNET_GMAC, ENCODER_GMAC, DECODER_GMAC = 1533, 2130, 4796
 """Of one call of Stable Diffusion's UNet and of its autoencoder, for each million pixels of the output (at 512 px)."""
@@ -33,6 +32,7 @@ def cpu_minutes_per_megapixel(
     return (UNET_GMAC / speed(dtype, None) + autoencoder / speed(autoencoder_dtype, engine)) / 60
 
 
+@torch.inference_mode()
 def layer_gmac_per_second(dtype: str, engine: Replace | None) -> float:
     """Time a convolution with its normalization and activation, which beside the kernel are no small part."""
     layers = nn.Sequential(nn.GroupNorm(32, WIDTH), nn.SiLU(), nn.Conv2d(WIDTH, WIDTH, 3, padding=1, device="meta"))
@@ -41,21 +41,10 @@ def layer_gmac_per_second(dtype: str, engine: Replace | None) -> float:
         parameter.zero_()
     if engine:
         engine(layers)
-    return time_network(layers, torch.device("cpu"), getattr(torch, dtype))
-
-
-def gmac_per_second(device: torch.device, dtype: torch.dtype) -> float:
-    """Time a convolution like the model's own, and return the multiplications a second of this machine, in 1e9."""
-    weight = torch.zeros(WIDTH, WIDTH, 3, 3, device=device, dtype=dtype).to(memory_format=torch.channels_last)
-    return time_network(lambda image: F.conv2d(image, weight, padding=1), device, dtype)
-
-
-@torch.inference_mode()
-def time_network(convolve: Callable[[Tensor], Tensor], device: torch.device, dtype: torch.dtype) -> float:
-    image = torch.zeros(1, WIDTH, SIDE, SIDE, device=device, dtype=dtype).to(memory_format=torch.channels_last)
+    image = torch.zeros(1, WIDTH, SIDE, SIDE, dtype=getattr(torch, dtype)).to(memory_format=torch.channels_last)
     best = float("inf")
     for _ in range(1 + ROUNDS):  # the first prepares
         started = time.perf_counter()
-        convolve(image).sum().item()
+        layers(image).sum().item()
         best = min(best, time.perf_counter() - started)
     return WIDTH * WIDTH * 9 * SIDE * SIDE / best / 1e9

@@ -16,7 +16,6 @@ from image_core.device.graphs import Replayed
 from image_core.device.memory import is_out_of_memory
 from image_core.generator import Generator, dtype_of
 from image_core.networks.architecture import first_line
-from image_core.unets.conv import Predicted
 
 
 @dataclass
@@ -42,14 +41,8 @@ def compile_networks(generator: Generator, compilation: Compilation, replays_une
     assert isinstance(autoencoder, nn.Module)
     for name in ("encode", "decode"):
         setattr(autoencoder, name, CompiledPart(getattr(autoencoder, name), autoencoder, compilation))
-    forward = generator.unet.forward
-
-    def predict_noise(latent: Tensor, text: Tensor) -> Tensor:
-        result: Tensor = forward(latent, generator.timestep, text).sample
-        return result
-
-    predict = CompiledPart(predict_noise, generator.unet, compilation, replays_unet)
-    generator.unet.forward = lambda latent, _, text: Predicted(predict(latent, text))  # type: ignore[method-assign]
+    predict = CompiledPart(generator.predict_noise, generator.unet, compilation, replays_unet)
+    generator.predict_noise = predict  # type: ignore[assignment, method-assign]
     return generator
 
 
@@ -57,7 +50,7 @@ class CompiledPart:
     """Call one function of a network, compiled for the shapes of its inputs.
 
     It is compiled for one image, so that neither the time to compile nor any bit depends on the batch.
-    function: of tensors (B, ...), to one tensor (B, ...). module: whose weights it reads.
+    function: of tensors (B or 1, ...), to one tensor (B, ...). module: whose weights it reads.
     """
 
     def __init__(
@@ -78,7 +71,8 @@ class CompiledPart:
         if self.compilation.is_wanted and self.compilation.works:
             try:
                 self.compiled = self.compiled or self.replay(compile_function(self.function))
-                return torch.cat(list(map(self.compiled, *(one.split(1) for one in inputs))))
+                singles = (one.expand(len(inputs[0]), *one.shape[1:]).split(1) for one in inputs)
+                return torch.cat(list(map(self.compiled, *singles)))
             except Exception as error:  # of a compiler, in any of its ways; an error of the model itself comes again
                 if is_out_of_memory(error):
                     raise

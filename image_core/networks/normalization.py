@@ -25,8 +25,8 @@ def use_fast_norms(network: nn.Module) -> None:
 class FastGroupNorm(nn.GroupNorm):
     def forward(self, features: Tensor, bias: Tensor | None = None) -> Tensor:
         """Normalize (B, C, H, W), as if `bias`, (C,), had been added to it."""
-        if features.ndim != 4:
-            return super().forward(features)
+        if features.ndim != 4 or features.requires_grad:
+            return super().forward(features if bias is None else features + bias[:, None, None])
         grouped = len(features), self.num_groups, -1
         mean = features.mean((2, 3), dtype=torch.float32)
         norm = torch.linalg.vector_norm(features, dim=(2, 3), dtype=torch.float32)

@@ -17,7 +17,7 @@ from image_core.errors import MediaError, ModelNotFoundError
 from image_core.models.catalogue import find_model
 from image_core.models.load_generator import load_generator
 from image_core.networks.compact.export import read_compact
-from osediff_video.workflow.bench import complexity, gpu, measure, parts, peers, programs, stopwatch, tune, whole_runs
+from osediff_video.workflow.bench import complexity, gpu, measure, peers, programs, stopwatch, tune, whole_runs
 from tests.cli.test_cli import run
 from tests.support.media_files import sample_image, write_video
 
@@ -46,21 +46,6 @@ def test_a_model_is_counted_as_the_paper_counts():
     first = generator.autoencoder.to_patch  # runs once for each patch
     least = first.weight.numel() * (512 / generator.autoencoder.config.skip_px) ** 2 / 1e9
     assert facts["steps"] == 1 and least < facts["gmac_512"] < 100
-
-
-def test_each_part_is_held_against_the_peak_in_its_own_precision(monkeypatch):
-    """A UNet at half of float32's peak and an autoencoder at half of bfloat16's are at half of what there is."""
-    assert parts.share_of_peak({"a": 10, "b": 40}, {"a": 5, "b": 20}, 8.0) == 0.5
-    monkeypatch.setattr(parts, "gmac_per_second", lambda _, kind: {torch.float32: 100.0, torch.bfloat16: 400.0}[kind])
-    monkeypatch.setattr(parts, "median_seconds", lambda *_: 0.01)
-    model = measure.load_upscaler("lite", device="cpu", precision="fp32", engine="torch")
-    of_512 = {"encode": 1.0, "denoise": 2.0, "decode": 3.0}
-    made = parts.list_parts(model, torch.float32, torch.bfloat16, of_512)
-    larger = 720 * 1280 / 512**2
-    assert made["share_of_peak"] == round(larger * (1 / 400 + 2 / 100 + 3 / 400) / 0.03, 2)
-    assert made["peak_gmac_per_s"] == {"float32": 100.0, "bfloat16": 400.0}
-    eight = parts.list_parts(model, torch.float32, torch.bfloat16, of_512, counted=False)
-    assert eight == made | {"share_of_peak": None}  # of another precision's peak it was more than all
 
 
 def test_a_plain_loop_keeps_every_frame(video, tmp_path):
@@ -215,15 +200,9 @@ def test_the_command_hands_on_what_was_asked(video, monkeypatch):
 @pytest.mark.slow
 def test_a_real_measurement(tmp_path, monkeypatch):
     """At a sixteenth of the usual size."""
-    for module in (parts, tune):
-        monkeypatch.setattr(module, "picture", lambda number: sample_image(number, 45, 80))
-    monkeypatch.setattr(parts, "HEIGHT", 45)
-    monkeypatch.setattr(parts, "WIDTH", 80)
+    monkeypatch.setattr(tune, "picture", lambda number: sample_image(number, 45, 80))
     images = [sample_image(number, 24, 32) for number in range(4)]
     source = write_video(tmp_path / "in.mp4", [512 * n for n in range(4)], images=images, size=(24, 32))
     row = measure.bench("lite", source=source, against="plain", rounds=1)
     assert row["frames"] == 4 and row["upscale"]["fps"] > 0 and row["times_as_fast"] > 0
-    assert set(row["parts"]["ms"]) == {"enlarge", "double", "encode", "denoise", "decode", "whole"}
-    share = row["parts"]["share_of_peak"]
-    assert share is None if row["engine"] == "kernel" else 0 < share < 2  # the kernel multiplies less than is counted
     assert tune.tune()["workers"] == read_tuned().workers

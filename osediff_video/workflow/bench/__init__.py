@@ -1,1 +1,1 @@
-"""Measure a model and this machine: size, parts, whole runs beside those of others, and what is fastest here."""
+"""Measure a model and this machine: size, whole runs beside those of others, and what is fastest here."""

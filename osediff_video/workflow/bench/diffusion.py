@@ -1,7 +1,8 @@
 """Time sd21 beside plain diffusers in fp16, on the same seeded networks of the real shapes."""
 
+import statistics
+import timeit
 from collections.abc import Callable
-from functools import partial
 from typing import Any
 
 import torch
@@ -17,7 +18,6 @@ from image_core.models.importers.single_file import SD21_SETTINGS
 from image_core.networks.unet_folding import fold
 from image_core.options.upscale import UpscaleOptions
 from image_core.step import predict_clean
-from osediff_video.workflow.bench.parts import time_calls
 from osediff_video.workflow.bench.stopwatch import watching_gpu
 
 ALPHA_BAR = 0.00466
@@ -58,9 +58,13 @@ def time_size(
     name: str, run: Callable[[Tensor], Tensor], size: tuple[int, int], device: str, gpu: str
 ) -> dict[str, Any]:
     image = (2 * torch.rand(1, *size, 3, device=device) - 1).permute(0, 3, 1, 2)
+
+    def run_and_wait() -> None:
+        run(image)[0, 0, 0, 0].item()
+
     empty_cache(device)
-    first_frame_s = time_calls(partial(run, image), image.device, 1)
+    first_frame_s = timeit.timeit(run_and_wait, number=1)
     with watching_gpu(gpu) as usage:
-        seconds = time_calls(partial(run, image), image.device, CALLS[size])
+        seconds = statistics.median(timeit.repeat(run_and_wait, number=1, repeat=CALLS[size]))
     times = {"steady_fps": round(1 / seconds, 2), "first_frame_s": round(first_frame_s, 2)}
     return {"case": f"{size[1]}x{size[0]}, networks alone", "program": name, **times, **usage}

@@ -1,24 +1,19 @@
-"""Measure a model on this machine: its size, its parts, and whole runs beside those of other programs."""
+"""Measure a model on this machine: its size, and whole runs beside those of other programs."""
 
 import tempfile
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
-import torch
-
-from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES
 from image_core.engines.tuned import machine
 from image_core.kinds import COMPACT
 from image_core.models.catalogue import resolve_tier
 from image_core.options.upscale import Engine, Precision
 from image_core.upscalers.choice import Choice, choose_model
-from osediff_video.api import load_upscaler
 from osediff_video.options.video import VideoOptions
 from osediff_video.sources.open import open_source
 from osediff_video.workflow.bench.clip import COMPACT_CLIP, FRAMES, HEIGHT, SCALE, WIDTH, first_frames, write_clip
-from osediff_video.workflow.bench.complexity import COUNTED_PX, count_complexity
-from osediff_video.workflow.bench.parts import list_parts
+from osediff_video.workflow.bench.complexity import count_complexity
 from osediff_video.workflow.bench.peers import CRF, PRESET
 from osediff_video.workflow.bench.programs import check_installed, lanczos_command, loop_command, upscale_command
 from osediff_video.workflow.bench.whole_runs import runs_of
@@ -51,12 +46,12 @@ def bench(
     others = [against] if isinstance(against, str) else list(against or ())
     check_installed(others, span_file)
     if source is not None:
-        open_source(source, VideoOptions())  # refused now, not after the parts
+        open_source(source, VideoOptions())  # refused now, not after the model is counted
     model = "lite-x2" if resolve_tier(str(model)) == "auto" and {"lanczos", "span"} & set(others) else model
     choice = choose_model(model, device, precision, report, engine)
     path, is_compact = str(choice.bundle.path), choice.bundle.config.kind == COMPACT
     scale, (length, *shape) = (2, COMPACT_CLIP) if is_compact else (SCALE, (FRAMES, HEIGHT, WIDTH))
-    row = model_facts(choice, report)
+    row = model_facts(choice)
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         video = source.absolute() if source else write_clip(folder / "clip.mp4", frames or length, *shape)
@@ -79,24 +74,14 @@ def bench(
         return row | runs_of({name: known[name] for name in ("upscale", *others)}, rounds, report)
 
 
-def model_facts(choice: Choice, report: Report) -> dict[str, Any]:
-    """Return what runs and where, its size, and for a one-step model the time of each part."""
+def model_facts(choice: Choice) -> dict[str, Any]:
+    """Return what runs and where, and its size."""
     precision: Precision = "fp16" if choice.half else choice.precision
-    row: dict[str, Any] = {
+    return {
         "machine": machine(),
         "model": choice.bundle.config.name,
         "device": choice.device,
         "precision": precision,
         "engine": choice.engine,
         **count_complexity(choice.bundle),
-    }
-    if choice.bundle.config.kind == COMPACT:
-        return row
-    report(f"measuring the parts of {row['model']} at {SCALE * WIDTH} x {SCALE * HEIGHT}")
-    path = str(choice.bundle.path)
-    upscaler = load_upscaler(path, device=choice.device, precision=precision, engine=choice.engine)
-    dtype, autoencoder_dtype = (getattr(torch, names[choice.precision]) for names in (DTYPE_NAMES, AUTOENCODER_NAMES))
-    counted = choice.engine == "torch"
-    return row | {
-        "parts": list_parts(upscaler, dtype, autoencoder_dtype, row[f"gmac_{COUNTED_PX}_of"], counted=counted)
     }
