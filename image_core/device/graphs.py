@@ -56,6 +56,7 @@ class Replayed:
                 graph.capture_end()
         self.graphs[key] = graph, slots, output
         if len(self.graphs) > MAX_GRAPHS:
+            stream.synchronize()  # another stream may still be replaying it
             del self.graphs[next(iter(self.graphs))]
 
 
