@@ -67,6 +67,8 @@ def migrate_manifest(
     usual = {*stored["usual"], *missing} - {"detection", "tv"}
     if settings.get("deinterlace") == "auto":
         usual.add("deinterlace")
+    if settings["compile"] is False:  # the default up to 0.12.0
+        usual.add("compile")
     if "from_preset" in missing:
         if FORMER_ANIMATION.items() <= recorded.items():
             usual.add("deinterlace")
