@@ -35,7 +35,7 @@ ImageArray = NDArray[np.uint8] | NDArray[np.uint16]
 """(H, W, 3) RGB, full range: 0..255 for uint8, 0..65535 for uint16."""
 
 Values = NDArray[np.float32]
-"""An image or a plane between two roundings."""
+"""An image or a plane between two roundings. Where frames stay on a GPU, tensors stand in for all these arrays."""
 
 Region = tuple[slice, slice]
 """Rows and columns."""
@@ -43,9 +43,9 @@ Region = tuple[slice, slice]
 
 def peak(image: ImageArray) -> int:
     """Return the code value of white: 255 or 65535. Raises ValueError for anything but (H, W, 3) of uint8 or uint16."""
-    if image.ndim != 3 or image.shape[2] != 3 or image.dtype not in (np.uint8, np.uint16):
+    if image.ndim != 3 or image.shape[2] != 3 or not str(image.dtype).endswith(("uint8", "uint16")):
         raise ValueError(f"expected an RGB image (H, W, 3) of uint8 or uint16, got {image.shape} of {image.dtype}")
-    return int(np.iinfo(image.dtype).max)
+    return get_white(image)
 
 
 def strips(height: int, width: int) -> Iterator[slice]:
@@ -66,7 +66,7 @@ def with_depth(plane: NDArray[Any], dtype: np.dtype[Any] | type) -> NDArray[Any]
     """Convert between uint8 and uint16 at full range; a plane of that type is returned as it is."""
     if dtype == np.uint8:
         return to_eight_bit(plane)
-    return plane if plane.dtype == dtype else plane * np.uint16(257)
+    return plane if plane.itemsize == 2 else plane * np.uint16(257)
 
 
 def factor_between(source: Sequence[int], output: Sequence[int]) -> float:
@@ -111,12 +111,6 @@ def to_images(tensor: "Tensor", dtype: np.dtype | type) -> list[ImageArray]:
     """Undo `to_tensor`: clamped and rounded to nearest, never truncated."""
     values = tensor.detach().float().clamp(-1, 1).add_(1).mul_(np.iinfo(dtype).max / 2).round_()
     return list(values.permute(0, 2, 3, 1).cpu().numpy().astype(dtype, order="C"))
-
-
-def pad_to_latent(image: Values) -> Values:
-    """Repeat the last row and column of (H, W) or (H, W, C), up to sides that a one-step generator can take."""
-    below, right = (max(-side % LATENT_PX, MIN_IMAGE_PX - side) for side in image.shape[:2])
-    return np.pad(image, ((0, below), (0, right), (0, 0))[: image.ndim], "edge") if below or right else image
 
 
 def check_finite(values: Values, index: int = 0) -> Values:

@@ -1,10 +1,11 @@
 """List the stages that a video passes through. The same options give the same list on every device.
 
-Decoded frames, marked by `Analysis` with scene changes and damage, pass through them to the encoder as NumPy planes.
+Decoded frames, marked by `Analysis` with scene changes and damage, pass through them to the encoder as planes.
 A model's "first stage" is its compact network. docs/architecture.md says what each stage does.
 """
 
 from dataclasses import replace
+from functools import partial
 
 from image_core.models.download.raft import find_raft
 from image_core.upscalers.by_name import load_recurrence
@@ -65,6 +66,7 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
     model, options, source = scenes.usual.upscaler, plan.options, plan.source_format
     restore = build_restore(plan, scenes)
     needs_blend = not model.generative if model.has_detail else bool(restore and not restore.is_recurrent)
+    threads = count_flow_threads(*source.size) if model.device_type == "cuda" and not options.realtime else 1
     film = build_film_repairs(scenes, plan.info)
     later = [
         *film,  # plan the camera's path, and take flicker and dirt out of the source
@@ -73,7 +75,7 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
         *(build_detail(plan, scenes, prompts) if model.has_detail else ()),  # a single-image model adds fine detail
         None if restore or model.has_detail else Resize(plan.upscaled_size),  # --model none
         Blend(scenes) if needs_blend and options.temporal != "off" else None,  # a generative model has its filter
-        build_per_scene(scenes, "guard", Guard),  # puts back erased content; on by option or by the model's default
+        build_per_scene(scenes, "guard", partial(Guard, threads=threads)),  # puts back erased content
         Strength(scenes) if model.is_cascade else None,  # blends the result of lite with a plain resize
         build_video_faces(scenes, plan.source),  # after the guard, which would take their new detail for an error
         build_per_scene(scenes, "stabilize", lambda _: Stabilize()),  # moves the result onto that path

@@ -111,12 +111,13 @@ def test_train_reaches_into_video_only_to_read_and_measure():
 
 LAYERS = {
     "image_core": [
-        "errors reporting color step",
+        "errors reporting step",
         "options storage images lora",
         "device kinds autoencoder",
         "migrations unets",
         "bundle generator",
         "kernel",
+        "arrays",
         "networks",
         "prompts",
         "models",
@@ -126,6 +127,7 @@ LAYERS = {
         "__init__",
     ],
     "osediff_video": [
+        "opencv",
         "files types options prefetch search_path",
         "flow color metadata stage",
         "shots warmup",

@@ -11,6 +11,7 @@ import numpy as np
 from image_core.images import ImageArray
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
+from tests.support.media_files import write_video
 
 CRF = 28
 LARGEST_PX = 800
@@ -44,3 +45,11 @@ def through_h264(frames: ImageArrays) -> ImageArrays:
                 output.mux(stream.encode(frame))
             output.mux(stream.encode())
         return [frame.image for frame in VideoSource(probe(path)).frames()]
+
+
+def write_reduced(clip: Path, path: Path, size: tuple[int, int], count: int) -> Path:
+    """Write so many frames of a size, which play the clip's first 24 forward and backward."""
+    frames = [cv2.resize(frame, size[::-1], None, 0, 0, cv2.INTER_AREA) for frame in good_frames(clip, 24)]
+    cycle = frames + frames[-2:0:-1]
+    images = [cycle[index % len(cycle)] for index in range(count)]
+    return write_video(path, [512 * index for index in range(count)], images=images, size=size)

@@ -1,6 +1,7 @@
 """Plan how much goes through the model at once, and what to do when memory does not suffice."""
 
 import ctypes
+import math
 import sys
 import threading
 from collections.abc import Callable
@@ -16,6 +17,8 @@ from image_core.options.upscale import UpscaleOptions
 SMALLEST_TILE_PX = 256
 MAX_BATCH = 8  # on a CPU one image for each worker: eight in one batch took 1.8 times as long each
 SHARE_OF_FREE = 0.6
+RESIDENT_BYTES = 300
+"""Of each output pixel: what a model must have room for if the frames around its calls are to stay on the GPU."""
 SAYS_NO_MEMORY = (
     "out of memory", "can't allocate memory", "alloc_failed", "bad_alloc", "not enough memory", "invalid buffer size",
     "tensor dims larger than int_max",  # a limit of MPS, which a smaller workload also avoids
@@ -138,6 +141,11 @@ class Planner:
                     report(f"{width} x {height} is more than fits in memory: working in {workload.division}")
                     self.reported.add(size)
             return self.completed(self._within_most(workload, size), size)
+
+    def choose_array_device(self, size: Size, workload: Workload) -> str | None:
+        """Return the GPU on which frames of this size stay; None is the host. It follows from what a job stores."""
+        room_bytes = workload.tile_px**2 * self.bytes_per_pixel if workload.tile_px else math.inf
+        return self.device if self.device_type == "cuda" and room_bytes >= RESIDENT_BYTES * size[0] * size[1] else None
 
     def completed(self, workload: Workload, size: Size) -> Workload:  # noqa: ARG002
         """Return the workload with what a planner decides beyond batch and tile."""

@@ -1,23 +1,11 @@
-"""Detect NaN in a batch, and compute it again in float32 where half precision overflowed."""
+"""Compute a batch again in float32 where half precision overflowed."""
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from image_core.device.memory import attempt
 from image_core.errors import NotFiniteError
-
-if TYPE_CHECKING:
-    from torch import Tensor
-
-
-def check_result(images: "Tensor") -> None:
-    """Raise NotFiniteError naming the first of (B, 3, H, W) that holds NaN."""
-    if images.sum().isfinite():  # quicker than to look at each
-        return
-    finite = images.isfinite()
-    if not finite.all():
-        raise NotFiniteError(int((~finite.flatten(1).all(1)).nonzero()[0]))
 
 
 @contextmanager

@@ -1,39 +1,71 @@
-"""Move arrays between the CPU and a device."""
+"""Move arrays between the host and a device. On CUDA they pass through pinned memory, beside the computation."""
 
+import math
 from collections.abc import Sequence
 from itertools import accumulate
 from typing import Any
 
+import numpy as np
 import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
-from image_core.images import Values, check_finite
+from image_core.errors import NotFiniteError
 
 
-def upload(arrays: Sequence[NDArray[Any]], device: torch.device) -> Tensor:
-    """Return arrays of one shape and type on a device, stacked, in one transfer."""
-    if device.type == "cpu" and len(arrays) == 1 and arrays[0].flags.carray:
-        return torch.from_numpy(arrays[0])[None]
-    return upload_flat(arrays, device).reshape(len(arrays), *arrays[0].shape)
+def upload(arrays: Sequence[NDArray[Any]], device: torch.device | str) -> list[Tensor]:
+    """Return arrays of one type on a device, in one transfer that waits for nothing."""
+    kind = torch.device(device).type
+    if kind == "cpu" and all(array.flags.carray for array in arrays):
+        return [torch.from_numpy(array) for array in arrays]
+    sizes = [array.size for array in arrays]
+    packed = torch.empty(sum(sizes), dtype=getattr(torch, arrays[0].dtype.name), pin_memory=kind == "cuda")
+    for part, array in zip(unpack(packed.numpy(), arrays), arrays, strict=True):
+        part[...] = array
+    return unpack(packed.to(device, non_blocking=kind == "cuda"), arrays)
 
 
-def upload_flat(arrays: Sequence[NDArray[Any]], device: torch.device) -> Tensor:
-    """Do the same for arrays of any shapes, one after the other along one axis."""
-    on_cuda = device.type == "cuda"  # copies from pinned memory wait for nothing
-    ends = list(accumulate(array.size for array in arrays))
-    packed = torch.empty(ends[-1], dtype=getattr(torch, arrays[0].dtype.name), pin_memory=on_cuda)
-    for end, array in zip(ends, arrays, strict=True):
-        packed.numpy()[end - array.size : end].reshape(array.shape)[...] = array
-    return packed.to(device, non_blocking=on_cuda)
+def download(tensors: Sequence[Tensor]) -> list[NDArray[Any]]:
+    """Return tensors of one type as arrays, in one transfer."""
+    flat = [tensor.detach().flatten() for tensor in tensors]
+    packed = torch.cat(flat) if len(flat) > 1 else flat[0]
+    if not packed.is_cuda:
+        return unpack(packed.cpu().numpy(), tensors)
+    pinned = torch.empty(len(packed), dtype=packed.dtype, pin_memory=True)
+    stream = torch.cuda.Stream(packed.device)
+    packed.record_stream(stream)
+    stream.wait_stream(torch.cuda.current_stream(packed.device))
+    with torch.cuda.stream(stream):
+        pinned.copy_(packed, non_blocking=True)
+    copied = torch.cuda.Event(blocking=True)  # any other wait spins, on a core that the encoder needs
+    copied.record(stream)
+    copied.synchronize()
+    return unpack(pinned.numpy(), tensors)
 
 
-def upload_images(images: Sequence[Values], device: torch.device) -> Tensor:
-    """Return images, (H, W, 3) each, as one tensor (B, 3, H, W), channels last in memory."""
-    return upload(images, device).permute(0, 3, 1, 2)
+def unpack[Packed: Any](packed: Packed, like: Sequence[Any]) -> list[Packed]:
+    """Return consecutive views of a flat array, with the shapes of others."""
+    ends = list(accumulate(math.prod(one.shape) for one in like))
+    return [packed[start:end].reshape(one.shape) for start, end, one in zip([0, *ends], ends, like, strict=False)]
 
 
-def download_images(images: Tensor) -> list[Values]:
-    """Undo `upload_images`, in one transfer. Raises NotFiniteError for the first image with NaN."""
-    arrays = images.permute(0, 2, 3, 1).contiguous().cpu().numpy()
-    return [check_finite(array, index) for index, array in enumerate(arrays)]
+def upload_images(images: Sequence[Any], device: torch.device) -> Tensor:
+    """Return arrays or tensors, (H, W, C) each, as one tensor (B, C, H, W), channels last in memory."""
+    there = [image if isinstance(image, Tensor) else upload([image], device)[0] for image in images]
+    return (torch.stack(there) if len(there) > 1 else there[0][None]).permute(0, 3, 1, 2)
+
+
+def download_images(images: Tensor, like: Any = None) -> list[Any]:
+    """Undo `upload_images`. They stay on the device if `like` is a tensor. Raises NotFiniteError."""
+    check_result(images)
+    if not isinstance(like, Tensor):
+        return list(download([images.permute(0, 2, 3, 1)])[0])
+    with torch.inference_mode(False):  # or later steps could not change them in place
+        return [image.permute(1, 2, 0).clone(memory_format=torch.contiguous_format) for image in images]
+
+
+def check_result(images: Tensor) -> None:
+    """Raise NotFiniteError for the first of (B, ...) that holds NaN or infinity."""
+    (sums,) = download([images.sum(tuple(range(1, images.ndim)), dtype=torch.float32)])
+    if not (is_finite := np.isfinite(sums)).all():
+        raise NotFiniteError(int(is_finite.argmin()))

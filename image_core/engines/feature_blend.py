@@ -1,13 +1,14 @@
 """Mix the previous frame's decoder features into the present ones, without losing their local variance."""
 
-import numpy as np
+import math
+
 import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from image_core.device.transfer import upload
+from image_core.arrays.on_torch import warp
+from image_core.arrays.placement import move, pad_to_latent, split_channels, stack
 from image_core.engines.interface import Previous
-from image_core.images import Values, pad_to_latent
 
 FEATURE_WEIGHT = 5 / 7
 """Of the previous frame's features, relative to the temporal strength."""
@@ -25,16 +26,19 @@ MAX_GAIN = 2.0
 def mix_features(current: Tensor, previous: Previous, device: torch.device) -> Tensor:
     """Mix the previous frame's warped features into `current`, (1, C, H, W). device: computes, a strip at a time."""
     # a doubtful flow would misplace features for good, since each frame hands them on
-    weight = previous.confidence**3 * np.float32(FEATURE_WEIGHT * previous.strength)
-    fields = pad_to_latent(np.dstack([previous.flow, weight]))
+    weight = previous.confidence**3 * (FEATURE_WEIGHT * previous.strength)
+    fields = move(pad_to_latent(stack([*split_channels(previous.flow), weight], -1)), device)
+    reach = BICUBIC_ROWS + math.ceil(fields[..., 1].abs().max())
     result = torch.empty_like(current)
     margin = MEAN_PX // 2 + WINDOW_PX // 2
     for top in range(0, len(fields), STRIP_ROWS):
         first = max(0, top - margin)
         rows = slice(first, top + STRIP_ROWS + margin)
         own = current[:, :, rows].to(device).float()
-        warped = warp_strip(previous.features, fields[rows, :, :2], first, device)
-        mixture = restore_variance(torch.lerp(own, warped, upload([fields[rows, :, 2]], device)), own)
+        right, down, share = fields[None, rows].unbind(3)
+        above = min(first, reach)
+        source = previous.features[:, :, first - above : rows.stop + reach].to(device).float().contiguous()
+        mixture = restore_variance(torch.lerp(own, warp(source, right, down, above), share), own)
         kept = mixture[:, :, top - first : top - first + STRIP_ROWS]
         result[:, :, top : top + STRIP_ROWS] = kept.to(result.dtype).to(result.device)
     return result
@@ -55,14 +59,3 @@ def measure_variance(deviation: Tensor) -> Tensor:
 
 def average_locally(values: Tensor, side: int) -> Tensor:
     return F.avg_pool2d(values, side, 1, side // 2, count_include_pad=False)
-
-
-def warp_strip(features: Tensor, flow: Values, top: int, device: torch.device) -> Tensor:
-    """Warp the rows from `top` on, bicubically. Only the rows that the flow reaches go to the device."""
-    height, width = features.shape[2:]
-    x = np.arange(width, dtype=np.float32) + flow[..., 0]
-    y = np.arange(top, top + len(flow), dtype=np.float32)[:, None] + flow[..., 1]
-    first, last = np.clip([y.min() - BICUBIC_ROWS, y.max() + BICUBIC_ROWS], 0, height - 1).astype(int).tolist()
-    source = features[:, :, first : last + 1].to(device).float()
-    grid = np.dstack([(2 * x + 1) / width - 1, (2 * (y - first) + 1) / source.shape[2] - 1])
-    return F.grid_sample(source.contiguous(), upload([grid], device), "bicubic", "border", align_corners=False)

@@ -1,6 +1,7 @@
-"""Define what every engine offers. Networks take and return NumPy arrays, wherever they compute. Imports no torch.
+"""Define what every engine offers. Imports no torch.
 
-An image is (H, W, 3) of float32 in [-1, 1].
+An image is (H, W, 3) of float32 in [-1, 1]. Networks return NumPy arrays for NumPy arrays, wherever they compute.
+Those of torch also take tensors, and then leave their results on the device.
 """
 
 from collections.abc import Callable, Sequence

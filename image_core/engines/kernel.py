@@ -152,7 +152,7 @@ class KernelGenerator(StepRunner):
     def upload(self, images: Sequence[Values]) -> Values:
         return stack_arrays(images)
 
-    def download(self, images: Sequence[Values]) -> Sequence[Values]:
+    def download(self, images: Sequence[Values], step: Step) -> Sequence[Values]:  # noqa: ARG002
         return [check_finite(image, index) for index, image in enumerate(images)]
 
     def decode(self, latent: Values, image: Values, step: Step) -> Sequence[Values]:

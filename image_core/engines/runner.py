@@ -8,9 +8,10 @@ from typing import Any
 
 import numpy as np
 
-from image_core.color import average_blocks
+from image_core.arrays.color import average_blocks
+from image_core.arrays.placement import pad_to_latent
 from image_core.engines.interface import Networks, Previous, Step
-from image_core.images import LATENT_PX, Values, pad_to_latent
+from image_core.images import LATENT_PX, Values
 from image_core.step import Array, Conditioning, Transform
 
 DECODING_BEGINS = 0.43
@@ -35,7 +36,7 @@ class StepRunner(ABC):
     def generate(self, step: Step) -> Sequence[Values]:
         with self.disable_gradients():
             image = self.upload(step.starts)
-            return self.download(self.decode(self.predict_clean(image, step), image, step))
+            return self.download(self.decode(self.predict_clean(image, step), image, step), step)
 
     def predict_latents(self, step: Step) -> Sequence[Array] | None:
         with self.disable_gradients():
@@ -47,7 +48,7 @@ class StepRunner(ABC):
             image = self.upload(step.starts)
             if previous is not None:
                 latent = self.blend_previous(latent, image, previous, step)
-            return self.download(self.decode(latent, image, step))[0], None
+            return self.download(self.decode(latent, image, step), step)[0], None
 
     def predict_clean(self, image: Array, step: Step) -> Array:
         """Encode and take the step."""
@@ -71,7 +72,7 @@ class StepRunner(ABC):
 
     def blend_previous(self, latent: Array, image: Array, previous: Previous, step: Step) -> Array:
         confidence = pad_to_latent(previous.confidence)
-        weight = np.float32(previous.strength) * average_blocks(confidence, LATENT_PX)
+        weight = average_blocks(confidence, LATENT_PX) * np.float32(previous.strength)
         return self.select_generator(step, image).blend_latent(
             latent,
             start=image,
@@ -89,8 +90,8 @@ class StepRunner(ABC):
         """Return images, (H, W, C) each, as one batch in the engine's layout."""
 
     @abstractmethod
-    def download(self, images: Array) -> Sequence[Values]:
-        """Undo `upload`. Raises NotFiniteError."""
+    def download(self, images: Array, step: Step) -> Sequence[Values]:
+        """Undo `upload`: return images where the step's starts are. Raises NotFiniteError."""
 
     @abstractmethod
     def select_generator(self, step: Step, image: Array, span: Span = None) -> Any:

@@ -12,8 +12,8 @@ from typing import Any, cast
 import torch
 from torch import Tensor, nn
 
+from image_core.arrays.color import extract_low_frequencies
 from image_core.autoencoder import clamped
-from image_core.color import extract_low_frequencies
 from image_core.device.memory import Workload
 from image_core.device.strip_planner import StripPlanner
 from image_core.device.strips import (
@@ -26,7 +26,7 @@ from image_core.device.strips import (
     tiny_decoder_steps,
 )
 from image_core.device.strips import Step as Layer
-from image_core.device.transfer import download_images, upload, upload_images
+from image_core.device.transfer import upload_images
 from image_core.engines.compiled import Compilation, compile_networks
 from image_core.engines.feature_blend import mix_features
 from image_core.engines.interface import Previous, Step
@@ -159,7 +159,7 @@ class StableDiffusionGenerator(TorchGenerator):
             return self.decode_tile(self.restore_tile(self.generator, step, tile, *planes), tile)
 
         inputs = self.gather_inputs(upload_images(step.starts, self.device), step)
-        return download_images(self.run_tiled(run_tile, inputs, LATENT_PX, step, (0.0, 1.0)))
+        return self.download(self.run_tiled(run_tile, inputs, LATENT_PX, step, (0.0, 1.0)), step)
 
     def tile_unet(self, denoise: Transform, latent: Tensor) -> Tensor:
         # the clean latent is linear in the noise, so blending either is the same
@@ -173,8 +173,8 @@ class StableDiffusionGenerator(TorchGenerator):
     def decode_tile(self, latent: Tensor, tile: Tensor) -> Tensor:
         """Decode, and take the low frequencies from the input, on which all tiles agree."""
         result = self.generator.decode(latent, tile).float()
-        lows = [extract_low_frequencies(plane) for plane in (tile - result).flatten(0, 1).cpu().numpy()]
-        return result + upload(lows, self.device).unflatten(0, result.shape[:2])
+        lows = [extract_low_frequencies(plane) for plane in (tile - result).flatten(0, 1)]
+        return result + torch.stack(lows).unflatten(0, result.shape[:2])
 
     @torch.inference_mode()
     def predict_latents(self, step: Step) -> Sequence[Tensor] | None:
@@ -199,7 +199,7 @@ class StableDiffusionGenerator(TorchGenerator):
             latent = mix_features(latent, previous, self.device)
         autoencoder = self.split_autoencoder(step, latent)
         result = clamped(autoencoder.vae.compute(list_decoding(autoencoder)[-STEPS_AFTER_BLEND:], latent)).float()
-        return download_images(result)[0], latent
+        return self.download(result, step)[0], latent
 
 
 def is_tiled(workload: Workload) -> bool:

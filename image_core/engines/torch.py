@@ -105,7 +105,7 @@ def run_image_network(
     """Implement `ImageNetwork.run` for a function of (1, 3, H, W) in [0, 1]. Tiles fade into each other."""
     source, least = upload_images([image], torch.device(device)) / 2 + 0.5, 2 * overlap
     tile = max(even_tile(image.shape[:2], max(least, tile), overlap), least)
-    return download_images(run_tiled(network, [(source, 1)], scale, tile, overlap, progress) * 2 - 1)[0]
+    return download_images(run_tiled(network, [(source, 1)], scale, tile, overlap, progress) * 2 - 1, image)[0]
 
 
 ENGINE = TorchEngine

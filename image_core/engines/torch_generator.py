@@ -29,8 +29,8 @@ class TorchGenerator(StepRunner):
     def upload(self, images: Sequence[Values]) -> Tensor:
         return upload_images(images, self.device)
 
-    def download(self, images: Tensor) -> Sequence[Values]:
-        return download_images(images)
+    def download(self, images: Tensor, step: Step) -> Sequence[Values]:
+        return download_images(images, step.starts[0])
 
     def decode(self, latent: Tensor, image: Tensor, step: Step) -> Tensor:
         decode, inputs = self.select_generator(step, image, DECODING).decode, [(latent, 1), (image, LATENT_PX)]

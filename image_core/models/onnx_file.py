@@ -12,11 +12,11 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from image_core.arrays.filters import evaluate_cubic
 from image_core.bundle import Bundle
 from image_core.device.installation import import_complaint
 from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
 from image_core.generator import Generator
-from image_core.kernel.resampling import evaluate_cubic
 from image_core.kinds import CASCADE, COMPACT, LITE
 from image_core.models.load_generator import load_generator
 from image_core.networks.community.providers import import_runtime

@@ -8,11 +8,12 @@ from functools import partial
 import torch
 from torch import Tensor
 
+from image_core.arrays.color import fix_colors
+from image_core.arrays.placement import get_device, get_namespace, move
 from image_core.bundle import verify_bundle
 from image_core.device.memory import MAX_BATCH, Size, TilePlanner, Workload
-from image_core.device.precision import check_result
 from image_core.device.tiling import Tiling
-from image_core.device.transfer import upload_images
+from image_core.device.transfer import check_result, upload_images
 from image_core.device.workers import WorkerLayout
 from image_core.engines.interface import LoadSpec, Networks, open_engine
 from image_core.images import LATENT_PX, Values, crop, pad_to_multiple
@@ -21,9 +22,7 @@ from image_core.models.identity import weights_digest
 from image_core.models.importers.adcsr import load_adcsr
 from image_core.networks.unet_folding import can_pack, fold_products, pack_convolutions
 from image_core.options.upscale import UpscaleOptions
-from image_core.upscalers.arrays import upsample
-from image_core.upscalers.color_fix import apply_adain
-from image_core.upscalers.image_network import choose_tiles, finish_whole, map_requests
+from image_core.upscalers.image_network import choose_tiles, finish_whole, map_requests, read_source
 from image_core.upscalers.interface import Batch, Prediction, Request, Upscaler
 from image_core.upscalers.stitching import stitch_tiles
 
@@ -104,18 +103,18 @@ class AdcSRUpscaler(Upscaler):
         return ("decoder", self.network.decoder), ("UNet", self.network.unet)
 
     def prepare(self, request: Request, size: Size) -> Request:  # noqa: ARG002
-        return replace(request, prepared=read_source(request))
+        return replace(request, prepared=True)  # only the finishing takes time
 
     def forward(self, batch: Batch) -> list[Prediction]:
         return map_requests(batch, partial(self.upscale_request, batch))
 
     def upscale_request(self, batch: Batch, request: Request) -> Prediction:
-        """Compute the tiles. They are stitched in main memory, so VRAM does not grow with the frame."""
-        source = read_source(request) if request.prepared is None else request.prepared
+        """Compute the tiles. Where VRAM is short, they are stitched in main memory."""
+        source = read_source(request, self.find_array_device(batch.size, batch.workload))
         planned_side, overlap = choose_tiles(self, batch, SCALE)
         side = min(TILE, planned_side)
         tiling = Tiling(len(source), source.shape[1], side, min(overlap, side // 2))
-        inputs = [(upload_images([source], torch.device("cpu")), 1)]
+        inputs = [(upload_images([source], get_device(source) or torch.device("cpu")), 1)]
         tiles: Iterable[Tensor] = tiling.compute(self.run_tiles, inputs, self.progress, planned_side**2 // side**2)
         if request.prepared is not None:  # otherwise each is freed as soon as it is stitched
             tiles = list(tiles)
@@ -123,26 +122,22 @@ class AdcSRUpscaler(Upscaler):
 
     @torch.inference_mode()
     def run_tiles(self, tiles: Tensor) -> Tensor:
-        """Upscale (B, 3, h, w) to (B, 4h, 4w, 3), both in main memory. Raises NotFiniteError."""
+        """Upscale (B, 3, h, w) to (B, 4h, 4w, 3), both in the same memory. Raises NotFiniteError."""
         height, width = tiles.shape[2:]
         result = self.network(pad_to_multiple(tiles, MULTIPLE).to(self.device))
         check_result(result)
-        return crop(result, SCALE * height, SCALE * width).permute(0, 2, 3, 1).contiguous().cpu()
+        return crop(result, SCALE * height, SCALE * width).permute(0, 2, 3, 1).contiguous().to(tiles.device)
 
     def finish(
         self, batch: Batch, request: Request, source: Values, tiling: Tiling, tiles: Iterable[Tensor]
     ) -> Prediction:
         """Stitch the tiles. As in the makers' code, AdaIN reads the small source and comes before the clamp."""
-        result = stitch_tiles(tiling, (tile[0].numpy() for tile in tiles), SCALE)
+        result = stitch_tiles(tiling, (move(tile[0], get_device(source)) for tile in tiles), SCALE, get_device(source))
         rest: Upscaler = self
         if self.color_fix == "adain":
-            apply_adain(result, source, request.color_stats, LEAST_VARIANCE)
+            fix_colors(result, source, "adain", False, request.color_stats, LEAST_VARIANCE)
             rest = self.with_options(replace(self.options, color_fix="none"))
-        return Prediction(finish_whole(rest, batch, request, result.clip(-1, 1, out=result)))
-
-
-def read_source(request: Request) -> Values:
-    return upsample(request.image, (len(request.image), request.image.shape[1]))
+        return Prediction(finish_whole(rest, batch, request, get_namespace(result).clip(result, -1, 1, out=result)))
 
 
 load = AdcSRUpscaler

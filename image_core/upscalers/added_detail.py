@@ -9,10 +9,11 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.arrays.expression import Expression, read_plane
+from image_core.arrays.filters import blur, read_bicubic, resample_bicubic, stretch, stretch_mask
+from image_core.arrays.placement import gather, get_device, make_zeros, to_host
 from image_core.device.memory import Size
 from image_core.images import ImageArray, Region, Values, compute_luma, factor_between, peak, scale_region, with_depth
-from image_core.kernel.expression import Expression, read_plane
-from image_core.kernel.resampling import blur, read_bicubic, resample_bicubic, stretch, stretch_mask
 from image_core.networks.local_strength.degradation import measure_degradation
 from image_core.networks.local_strength.detectors import (
     CELL_PX,
@@ -56,7 +57,7 @@ class DetailWeights(NamedTuple):
 
 def make_guide(source: ImageArray, restored: ImageArray, noisiness: float = 0.0) -> ImageArray:
     """Return what the model is given, at the source's size: restored chroma and partly restored luma, in 16 bits."""
-    small = resample_bicubic(with_depth(restored, np.uint16), (len(source), source.shape[1]))
+    small = to_host(resample_bicubic(with_depth(restored, np.uint16), (len(source), source.shape[1])))
     share = SOURCE_LUMA * (1 - noisiness)  # a model takes coarse grain for texture
     return round_to_16_bits(small + share * compute_luma(with_depth(source, np.uint16) - small)[..., None])
 
@@ -102,7 +103,9 @@ def add_detail(
 
     regions: of the source, where only these were drawn; the rest is then black.
     """
-    result, size = np.zeros(drawn.shape, np.uint16), source.shape[:2]
+    restored, drawn = gather(restored, drawn)
+    result = make_zeros(drawn.shape, "uint16", get_device(drawn))
+    size = source.shape[:2]
     for region in regions or [np.s_[0 : size[0], 0 : size[1]]]:
         place = scale_region(region, size, drawn.shape[:2])
         part = scale_region(region, size, restored.shape[:2])

@@ -2,58 +2,56 @@
 
 from typing import Any
 
-import numpy as np
 from numpy.typing import NDArray
 
-from image_core.color import ColorStats, match_tones
+from image_core.arrays.color import fix_colors
+from image_core.arrays.expression import Expression, mix, read_plane, sum_weighted
+from image_core.arrays.filters import make_bicubic_filter, read_bicubic, stretch
+from image_core.arrays.placement import gather, get_device, split_channels
 from image_core.device.memory import Size
-from image_core.images import LUMA, ImageArray, Values, peak, resize_bicubic, strips
-from image_core.kernel.expression import Expression, list_channels, read_plane, sum_weighted
-from image_core.kernel.resampling import read_bicubic
-from image_core.upscalers.color_fix import apply_adain, apply_wavelet
+from image_core.images import LUMA, ImageArray, Values, peak, resize_bicubic
+
+HALF_UP = 1e-4
+"""Pillow rounds halves up, and an expression to even."""
 
 
 def upsample(image: ImageArray, size: Size) -> Values:
     """Resize with Pillow's bicubic filter, which rounds an image of 8 bits."""
-    values = read_bicubic(resize_bicubic(image, *size) if peak(image) == 255 else image, size)
+    values = read_bicubic(resize_eight_bit(image, size) if peak(image) == 255 else image, size)
     return (values * (2 / peak(image)) - 1).clip(-1, 1).compute().reshape(*size, -1)
 
 
+def resize_eight_bit(image: ImageArray, size: Size) -> ImageArray:
+    if get_device(image) is None or image.shape[:2] == size:
+        return resize_bicubic(image, *size)
+    wide = (read_plane(get_rows(image), None, make_bicubic_filter(image.shape[1], size[1], 3)) + HALF_UP).compute(8)
+    return (read_plane(wide, make_bicubic_filter(len(image), size[0], 1)) + HALF_UP).compute(8).reshape(*size, 3)
+
+
+def get_rows(image: NDArray[Any]) -> NDArray[Any]:
+    """Return an image as a plane in which the channels alternate."""
+    return image.reshape(len(image), -1)
+
+
 def read_luma(image: NDArray[Any]) -> Expression:
-    return sum_weighted(list_channels(image), LUMA)
+    return sum_weighted(split_channels(image), LUMA)
 
 
 def pull_back(result: Values, reference: Values, share: Values | float) -> None:
-    """Move a result towards a reference, in place. share: of the reference, a number or (H, W)."""
-    shares = np.broadcast_to(np.asarray(share, np.float32), result.shape[:2])
-    for rows in strips(*result.shape[:2]):
-        if len(columns := np.flatnonzero(shares[rows].max(0))):
-            part = rows, slice(columns[0], columns[-1] + 1)
-            change = reference[part] - result[part]
-            for channel in range(3):  # NumPy is slow to broadcast over three channels
-                change[..., channel] *= shares[part]
-            result[part] += change
-
-
-def fix_colors(result: Values, reference: Values, fix: str, keeps_tones: bool, stats: ColorStats | None = None) -> None:
-    """Apply a colour fix in place."""
-    if fix == "adain":
-        apply_adain(result, reference, stats)
-    elif fix == "wavelet":
-        apply_wavelet(result, reference)
-    if keeps_tones:
-        for channel in range(3):
-            own, wanted = ((image[..., channel] + 1) * np.float32(127.5) for image in (result, reference))
-            result[..., channel] = match_tones(own, wanted) / 127.5 - 1
+    """Move a contiguous result towards a reference, in place. share: of the reference; a plane is stretched."""
+    shares = stretch(share, result.shape[:2], 3) if getattr(share, "ndim", 0) else share  # type: ignore[arg-type]
+    rows = get_rows(result)
+    mix(rows, get_rows(reference), shares).compute(out=rows)
 
 
 def quantize(values: Values, white: int) -> ImageArray:
-    scaled = (read_plane(values.reshape(len(values), -1)) + 1) * (white / 2)
+    scaled = (read_plane(get_rows(values)) + 1) * (white / 2)
     return scaled.compute(white.bit_length()).reshape(values.shape)
 
 
 def restore_tones(result: ImageArray, source: ImageArray) -> ImageArray:
     """Return a result with the tones of the image that it was made of."""
     size = result.shape[0], result.shape[1]
-    fix_colors(values := upsample(result, size), upsample(source, size), "none", keeps_tones=True)
+    values, reference = (upsample(image, size) for image in gather(result, source))
+    fix_colors(values, reference, "none", keeps_tones=True)
     return quantize(values, peak(result))

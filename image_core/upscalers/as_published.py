@@ -19,8 +19,8 @@ from numpy.typing import NDArray
 from PIL import Image
 from torch import Tensor
 
+from image_core.arrays.color import fix_plane_colors
 from image_core.autoencoder import LATENT_PX
-from image_core.color import fix_plane_colors
 from image_core.device.memory import Workload
 from image_core.device.transfer import download_images
 from image_core.engines.interface import Step

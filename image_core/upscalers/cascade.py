@@ -4,6 +4,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from image_core.arrays.placement import gather
 from image_core.images import ImageArray, Values, factor_between, peak
 from image_core.options.controls import CALIBRATIONS, given_controls
 from image_core.options.upscale import UpscaleOptions
@@ -53,7 +54,7 @@ class Cascade(RestoredUpscaler):
         return Prediction.defer(request, partial(self.apply_strength, request.image, drawn))
 
     def apply_strength(self, source: ImageArray, drawn: Prediction) -> Prediction:
-        image = drawn.complete().array()
+        image, source = gather(drawn.complete().download().image, source)
         size = image.shape[0], image.shape[1]
         result = upsample(image, size)
         pull_back(result, upsample(source, size), 1 - self.options.strength)

@@ -4,6 +4,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, cast
 
+from image_core.arrays.placement import to_host
 from image_core.engines.interface import Previous
 from image_core.images import ImageArray, with_depth
 from image_core.networks.local_strength.structure import find_remaining_noise, weigh_noise
@@ -44,7 +45,7 @@ class AddedDetail(RestoredUpscaler):
         drawn = drawn.complete()
         if drawn.decode is not None:
             return replace(drawn, decode=partial(self.decode_and_add, request, drawn))
-        return replace(drawn, image=self.combine(request, cast(ImageArray, request.start), drawn.array()))
+        return replace(drawn, image=self.combine(request, cast(ImageArray, request.start), drawn.download().image))
 
     def decode_and_add(self, request: Request, drawn: Prediction, previous: Previous | None) -> Prediction:
         assert drawn.decode is not None
@@ -61,5 +62,5 @@ class AddedDetail(RestoredUpscaler):
             weight = weights.weight * (1 - find_remaining_noise(source, start, request.noise))
             weights = weights._replace(weight=weight, plain=weights.plain * (1 - noisiness))
         combined = add_detail(start, result, source, weights, request.regions)
-        combined = combined if request.deep else with_depth(combined, source.dtype)
+        combined = combined if request.deep else with_depth(to_host(combined), source.dtype)
         return restore_tones(combined, source) if self.options.keep_tones else combined

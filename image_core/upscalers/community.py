@@ -2,8 +2,7 @@
 
 from functools import lru_cache
 
-import numpy as np
-
+from image_core.arrays.placement import make_contiguous
 from image_core.device.memory import TilePlanner
 from image_core.engines.interface import LoadSpec, Networks, Progress, open_engine
 from image_core.images import Values
@@ -60,7 +59,7 @@ class CommunityUpscaler(Upscaler):
         return upscale_batch(self, batch, self.network if is_raw else self.network._replace(run=self.run_without_grid))
 
     def run_without_grid(self, image: Values, tile_px: int, overlap_px: int, progress: Progress) -> Values:
-        result = np.ascontiguousarray(self.network.run(image, tile_px, overlap_px, progress))
+        result = make_contiguous(self.network.run(image, tile_px, overlap_px, progress))
         remove_grid(result, self.network.scale)
         return result
 

@@ -26,6 +26,7 @@ class CompactUpscaler(Upscaler):
 
     has_detail = False
     has_first_stage = True
+    has_user_code = False
 
     def __init__(self, spec: LoadSpec) -> None:
         bundle = spec.bundle

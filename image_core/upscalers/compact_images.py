@@ -5,7 +5,9 @@ from typing import cast
 
 import numpy as np
 
-from image_core.color import fix_plane_colors
+from image_core.arrays.color import fix_plane_colors
+from image_core.arrays.expression import mix
+from image_core.arrays.filters import stretch
 from image_core.images import ImageArray, peak, resize_bicubic
 from image_core.networks.compact.doubler import Doubled, Floats, FrameInput
 from image_core.networks.compact.shape import BLACK, TO_YUV
@@ -25,14 +27,15 @@ def upscale_image(model: Upscaler, double: Double, reach: int, request: Request,
     """Double an image, resize it, and apply the strength and the colour fix. reach: of the network, in cells."""
     image, options, unit = request.image, model.options, np.float32(peak(request.image) / 255)
     plain = resize_bicubic(image, *size) if options.strength < 1 or model.adjusts_output else None
-    share = map_strength(image, size, options)
+    share = map_strength(image, options)
+    shares = stretch(share, size) if isinstance(share, np.ndarray) else share
     changes = list(zip(*request.color_stats, strict=True)) if request.color_stats else 3 * [(0.0, 1.0)]
     result = cast(ImageArray, np.empty((*size, 3), image.dtype))
     for channel, doubled in enumerate(double_in_strips(model, double, reach, image)):
         plane = resize_bicubic(doubled, *size).clip(0, 255)
         if plain is not None:
             reference = plain[..., channel] / unit
-            plane = reference + share * (plane - reference)
+            plane = mix(reference, plane, shares).compute()
             plane = fix_plane_colors(plane, reference, model.color_fix, options.keep_tones, changes[channel])
         result[..., channel] = np.rint(plane.clip(0, 255) * unit)
     return result

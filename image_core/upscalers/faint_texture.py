@@ -3,9 +3,10 @@
 Luma is in 8-bit code values, and sizes are in source pixels.
 """
 
+from image_core.arrays.expression import Expression, read_plane
+from image_core.arrays.filters import blur, read_bicubic, resample_bicubic
+from image_core.arrays.placement import gather
 from image_core.images import ImageArray, Values, peak
-from image_core.kernel.expression import Expression, read_plane
-from image_core.kernel.resampling import blur, read_bicubic, resample_bicubic
 from image_core.upscalers.added_detail import ramp
 from image_core.upscalers.arrays import read_luma
 
@@ -19,7 +20,7 @@ NOISY = 0.1, 0.3
 
 def read_lumas(source: ImageArray, restored: ImageArray) -> tuple[Values, Values, Values]:
     """Return the luma of the source, of the restoration at that size, and at its own."""
-    own, luma = ((read_luma(one) * (255 / peak(one))).compute() for one in (source, restored))
+    own, luma = ((read_luma(one) * (255 / peak(one))).compute() for one in gather(source, restored))
     return own, resample_bicubic(luma, own.shape), luma
 
 

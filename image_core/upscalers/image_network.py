@@ -4,15 +4,15 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING
 
-import numpy as np
-
+from image_core.arrays.color import fix_colors
+from image_core.arrays.filters import resample_bicubic
+from image_core.arrays.placement import Device, get_device, make_contiguous, make_zeros, move
 from image_core.device.memory import SMALLEST_TILE_PX
 from image_core.engines.interface import ImageNetwork
 from image_core.errors import NotFiniteError
 from image_core.images import ImageArray, Region, Values, scale_region
-from image_core.kernel.resampling import resample_bicubic
 from image_core.networks.local_strength.degradation import map_strength
-from image_core.upscalers.arrays import fix_colors, pull_back, quantize, upsample
+from image_core.upscalers.arrays import pull_back, quantize, upsample
 from image_core.upscalers.interface import Batch, Prediction, Request, Size, Upscaler
 
 if TYPE_CHECKING:
@@ -55,9 +55,13 @@ def map_requests(batch: Batch, predict: Callable[[Request], Prediction]) -> list
 
 
 def upscale_whole(upscaler: Upscaler, batch: Batch, network: ImageNetwork, request: Request) -> ImageArray:
-    source = upsample(request.image, (len(request.image), request.image.shape[1]))
+    source = read_source(request, upscaler.find_array_device(batch.size, batch.workload))
     result = network.run(source, *choose_tiles(upscaler, batch, network.scale), upscaler.progress)
     return finish_whole(upscaler, batch, request, result)
+
+
+def read_source(request: Request, device: Device) -> Values:
+    return upsample(move(request.image, device), (len(request.image), request.image.shape[1]))
 
 
 def choose_tiles(upscaler: Upscaler, batch: Batch, scale: int) -> tuple[int, int]:
@@ -70,29 +74,27 @@ def finish_whole(upscaler: Upscaler, batch: Batch, request: Request, result: Val
     image, options = request.image, upscaler.options
     if result.shape[:2] != batch.size:
         result = resample_bicubic(result, batch.size).clip(-1, 1)
-    if upscaler.adjusts_output:
-        reference = upsample(image, batch.size)
-        pull_back(result, reference, 1 - map_strength(image, batch.size, options))
+    if upscaler.adjusts_output or options.strength < 1:
+        result = make_contiguous(result)
+        reference = upsample(move(image, get_device(result)), batch.size)
+        if options.adaptive or options.strength < 1:
+            pull_back(result, reference, 1 - map_strength(image, options))
         fix_colors(result, reference, upscaler.color_fix, options.keep_tones, request.color_stats)
-    elif options.strength < 1:
-        pull_back(result, upsample(image, batch.size), 1 - options.strength)
     return quantize(result, batch.white)
 
 
 def upscale_regions(upscaler: Upscaler, batch: Batch, network: ImageNetwork, request: Request) -> ImageArray:
     """Compute the request's regions alone; the rest is black."""
-    result, size = (
-        np.zeros((*batch.size, 3), np.uint16 if request.deep else request.image.dtype),
-        request.image.shape[:2],
-    )
+    size = request.image.shape[:2]
+    device = upscaler.find_array_device(batch.size, batch.workload)
+    result = make_zeros((*batch.size, 3), "uint16" if batch.white > 255 else "uint8", device)
     for region in request.regions:
         window = widen_region(region, size) if upscaler.is_on_gpu else region
         inner, outer = (scale_region(one, size, batch.size) for one in (region, window))
         crop = Request(request.image[window].copy(), deep=request.deep)
         made = upscale_whole(upscaler, Batch([crop], result[outer].shape[:2], batch.workload), network, crop)
-        result[inner] = made[
-            tuple(slice(a.start - b.start, a.stop - b.start) for a, b in zip(inner, outer, strict=True))
-        ]
+        part = tuple(slice(a.start - b.start, a.stop - b.start) for a, b in zip(inner, outer, strict=True))
+        result[inner] = move(made[part], device)
     return result
 
 

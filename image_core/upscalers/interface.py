@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, Self, runtime_check
 
 import numpy as np
 
-from image_core.color import ColorStats
+from image_core.arrays.color import ColorStats
+from image_core.arrays.placement import Device, to_host
 from image_core.device.installation import require_torch
 from image_core.device.memory import Planner, Size, Workload
-from image_core.device.precision import check_result
 from image_core.device.scheduler import Pending, Scheduler
 from image_core.device.workers import Workers
 from image_core.engines.interface import Engine, LoadSpec, Networks, Previous
@@ -69,12 +69,17 @@ class Request:
 
 @dataclass(frozen=True)
 class Batch:
-    """Hold the requests of one model call. check: raises NotFiniteError for a tensor with NaN."""
+    """Hold the requests of one model call."""
 
     requests: Sequence[Request]
     size: Size
     workload: Workload
-    check: "Callable[[Tensor], None]" = check_result
+
+    def check(self, images: "Tensor") -> None:
+        """Raise NotFiniteError for a tensor with NaN."""
+        from image_core.device.transfer import check_result
+
+        check_result(images)
 
     @property
     def images(self) -> list[ImageArray]:
@@ -96,8 +101,8 @@ class Prediction:
 
     decode: set where the model has stopped at its latent blend. The image is then only a placeholder, and this
     function blends and returns the result. features: what the next frame's blend needs of this one.
-    finish: set where the request was prepared. The image is then a placeholder too, and this function, which does not
-    use the device, returns the result.
+    finish: set where the request was prepared. The image is then a placeholder too, and this function, which runs no
+    network, returns the result.
     """
 
     image: ImageArray
@@ -115,12 +120,12 @@ class Prediction:
         return self.finish() if self.finish else self
 
     def download(self) -> Prediction:
-        """Return the prediction with an array as its image, which any thread may read."""
-        return replace(self, image=self.array())
+        """Return the prediction with an image that any thread may read: an array, or a tensor on CUDA."""
+        return self if getattr(self.image, "is_cuda", False) else replace(self, image=self.array())
 
     def array(self) -> ImageArray:
-        """Return the image as an array; a user's model may have put a tensor there."""
-        return self.image if isinstance(self.image, np.ndarray) else self.image.cpu().numpy()
+        """Return the image as an array, also where it is a tensor."""
+        return to_host(self.image)
 
 
 class BlendProfile(NamedTuple):
@@ -233,7 +238,7 @@ class Upscaler:
         raise NotImplementedError
 
     def prepare(self, request: Request, size: Size) -> Request:  # noqa: ARG002
-        """Do in advance what `forward` needs no device for, so that a GPU need not wait. See `Prediction.finish`."""
+        """Do in advance what `forward` needs no network for, so that a GPU need not wait. See `Prediction.finish`."""
         return request
 
     def __call__(self, images: Sequence[ImageArray], size: Size | None = None) -> list[ImageArray]:
@@ -291,6 +296,12 @@ class Upscaler:
             return [one for part in parts for one in self.forward(Batch(part, size, workload))]
 
         return self.scheduler.for_stills().submit(call, size).result
+
+    def find_array_device(self, size: Size, workload: Workload | None = None) -> Device:
+        """Return the GPU on which images of this output size stay around the model's calls; None is the host."""
+        if self.has_user_code:  # it expects arrays
+            return None
+        return self.planner.choose_array_device(size, workload or self.scheduler.workload_for(*size))
 
     @property
     def scheduler(self) -> Scheduler:

@@ -2,11 +2,11 @@
 
 from collections.abc import Callable
 
+from image_core.arrays.expression import read_plane
+from image_core.arrays.filters import make_lanczos_filter
 from image_core.device.memory import Planner
 from image_core.engines.interface import LoadSpec
 from image_core.images import ImageArray
-from image_core.kernel.expression import read_plane
-from image_core.kernel.resampling import make_lanczos_filter
 from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.interface import Batch, Prediction, Size, Upscaler
 

@@ -66,6 +66,7 @@ def load_one_step(spec: LoadSpec) -> OneStepUpscaler:
         **text,
     )
     upscaler.name, upscaler.spec, upscaler.workers = bundle.config.name, spec, workers
+    upscaler.has_user_code = False
     if bundle.config.pinned:  # on the material that it has learned, bicubic is no safer
         upscaler.protects_detail = False
     upscaler.adopt_engine(engine)

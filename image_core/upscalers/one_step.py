@@ -8,17 +8,18 @@ from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 import numpy as np
 
-from image_core.color import average_blocks
+from image_core.arrays.color import average_blocks, fix_colors
+from image_core.arrays.filters import stretch_mask
+from image_core.arrays.placement import Device, copy_array, get_device, make_contiguous, move, pad_to_latent, to_host
 from image_core.device.memory import Planner, Workload
 from image_core.engines.interface import Networks, Previous, Step, StepNetwork
 from image_core.engines.kernel import runs_without_torch
-from image_core.images import LATENT_PX, LEAST_SCALE, ImageArray, Values, pad_to_latent
-from image_core.kernel.resampling import stretch_mask
+from image_core.images import LATENT_PX, LEAST_SCALE, ImageArray, Values
 from image_core.networks.local_strength.degradation import measure_degradation_of_image
 from image_core.networks.local_strength.detectors import find_fragile_detail
 from image_core.networks.local_strength.structure import weigh_noise
 from image_core.options.upscale import UpscaleOptions
-from image_core.upscalers.arrays import fix_colors, pull_back, quantize, upsample
+from image_core.upscalers.arrays import pull_back, quantize, upsample
 from image_core.upscalers.interface import Batch, Prediction, Request, Size, Upscaler
 
 if TYPE_CHECKING:
@@ -31,11 +32,15 @@ if TYPE_CHECKING:
 
 
 class Inputs(NamedTuple):
-    """Hold what the CPU prepares of a request. start: the upsampled image. strength: an adaptive one, on the latent."""
+    """Hold what is prepared of a request.
+
+    start: the upsampled image. strength: an adaptive one, on the latent. fragile: see `find_fragile_detail`.
+    """
 
     start: Values
     padded: Values
     strength: Values | None
+    fragile: Values
 
 
 class OneStepUpscaler(Upscaler):
@@ -121,29 +126,42 @@ class OneStepUpscaler(Upscaler):
     def prepare(self, request: Request, size: Size) -> Request:
         if type(self).forward is not OneStepUpscaler.forward:  # a user's subclass expects finished predictions
             return request
-        return replace(request, prepared=self.make_inputs(request, size))
+        return replace(request, prepared=self.make_inputs(request, size, None, self.find_array_device(size)))
 
-    def make_inputs(self, request: Request, size: Size, start: Values | None = None) -> Inputs:
+    def make_inputs(self, request: Request, size: Size, start: Values | None = None, device: Device = None) -> Inputs:
         """Return the network's inputs. start: in place of the upsampled image."""
         if start is None:
-            start = upsample(request.image if request.start is None else request.start, size)
+            start = upsample(move(request.image if request.start is None else request.start, device), size)
         strength = self.map_latent_strength(request.image, size) if self.options.adaptive else None
-        return Inputs(start, pad_to_latent(start), strength)
+        image = request.image
+        protects = self.protects_detail and min(size[0] / len(image), size[1] / image.shape[1]) >= LEAST_SCALE
+        fragile = to_host(find_fragile_detail(move(image, device))) if protects else np.zeros((1, 1), np.float32)
+        return Inputs(start, pad_to_latent(start), strength, fragile)
+
+    def get_inputs(self, request: Request, batch: Batch) -> Inputs:
+        """Return the prepared inputs, unless a shortage of memory has moved the frames to the host since."""
+        device = self.find_array_device(batch.size, batch.workload)
+        if request.prepared and (device or get_device(request.prepared.start) is None):
+            return request.prepared
+        return self.make_inputs(request, batch.size, device=device)
 
     def forward(self, batch: Batch) -> list[Prediction]:
-        inputs = [request.prepared or self.make_inputs(request, batch.size) for request in batch.requests]
+        inputs = [self.get_inputs(request, batch) for request in batch.requests]
         step = self.prepare_step(batch, inputs)
         if batch.requests[0].defers_decoding:
             if (latents := self.network.predict_latents(step)) is not None:
-                return [self.defer_decoding(batch, step, *each) for each in enumerate(latents)]
+                return [
+                    self.defer_decoding(batch, step, *each)
+                    for each in zip(batch.requests, inputs, latents, strict=True)
+                ]
             self.scheduler.report_once("note: in tiles, --temporal latent has no feature map and blends as pixel does")
         white = batch.white
 
-        def finish(request: Request, start: Values, decoded: Values) -> Prediction:
-            return Prediction(quantize(self.finish(request, start, decoded), white))
+        def finish(request: Request, own: Inputs, decoded: Values) -> Prediction:
+            return Prediction(quantize(self.finish(request, own, decoded), white))
 
         results = zip(batch.requests, inputs, self.network.generate(step), strict=True)
-        return [Prediction.defer(one, partial(finish, one, own.start, decoded)) for one, own, decoded in results]
+        return [Prediction.defer(one, partial(finish, one, own, decoded)) for one, own, decoded in results]
 
     def prepare_step(self, batch: Batch, inputs: Sequence[Inputs]) -> Step:
         """Return the network's input for a batch."""
@@ -171,39 +189,40 @@ class OneStepUpscaler(Upscaler):
 
         return self.prompter(upload_images(starts, self.device))
 
-    def finish(self, request: Request, start: Values, decoded: Values) -> Values:
+    def finish(self, request: Request, inputs: Inputs, decoded: Values) -> Values:
         """Crop a decoded image, protect small text and faces, and fix its colours. Overwrites `decoded`."""
-        image, size, options = request.image, (len(start), start.shape[1]), self.options
-        result = np.ascontiguousarray(decoded[: size[0], : size[1]])
+        start, _, _, fragile = inputs
+        size = len(start), start.shape[1]
+        options = self.options
+        result = make_contiguous(decoded[: size[0], : size[1]])
         is_fixed = self.color_fix != "none" or options.keep_tones
         if request.mix:
             request.mix(start, result)
-        protects = self.protects_detail and min(size[0] / len(image), size[1] / image.shape[1]) >= LEAST_SCALE
-        fragile = find_fragile_detail(image) if protects else np.zeros((1, 1), np.float32)
         if fragile.any() or is_fixed:
-            # a start that was made from this image alone has redrawn small text too
-            reference = start if request.start is None or request.is_multi_frame else upsample(image, size)
+            reference = start
+            if request.start is not None and not request.is_multi_frame:  # that start has redrawn small text too
+                reference = upsample(move(request.image, get_device(start)), size)
             if fragile.any():
                 plain = reference
                 if noisiness := weigh_noise(request.noise):  # bicubic would be a patch of noise
-                    plain = reference.copy() if is_fixed else reference
+                    plain = copy_array(reference) if is_fixed else reference
                     pull_back(plain, start, noisiness)
-                pull_back(result, plain, stretch_mask(fragile, size))
+                pull_back(result, plain, fragile)
             if is_fixed:
                 fix_colors(result, reference, self.color_fix, options.keep_tones, request.color_stats)
         return result
 
-    def defer_decoding(self, batch: Batch, step: Step, index: int, latent: Any) -> Prediction:
-        """Return the start of one image, with the function that decodes its latent later."""
-        (height, width), request, padded = batch.size, batch.requests[index], step.starts[index]
-        start, white = padded[:height, :width], batch.white
-        step = replace(step, starts=[padded], progress=lambda _: None, is_serial=True)
+    def defer_decoding(self, batch: Batch, step: Step, request: Request, inputs: Inputs, latent: Any) -> Prediction:
+        """Return a placeholder, with the function that decodes the latent of one image later."""
+        size = batch.size
+        white = batch.white
+        step = replace(step, starts=[inputs.padded], progress=lambda _: None, is_serial=True)
 
         def decode(previous: Previous | None, workload: Workload) -> Prediction:
             decoded, features = self.network.decode_latent(latent, replace(step, workload=workload), previous)
-            return Prediction(quantize(self.finish(request, start, decoded), white), features=features)
+            return Prediction(quantize(self.finish(request, inputs, decoded), white), features=features)
 
         def submit(previous: Previous | None) -> Prediction:
-            return self.scheduler.submit(partial(decode, previous), (height, width)).result()
+            return self.scheduler.submit(partial(decode, previous), size).result()
 
-        return Prediction(quantize(start, white), decode=submit)
+        return Prediction(request.image, decode=submit)

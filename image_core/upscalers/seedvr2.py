@@ -14,8 +14,8 @@ from image_core.bundle import verify_bundle
 from image_core.device.free_memory import free_ram
 from image_core.device.memory import Size, Workload, attempt, empty_cache
 from image_core.device.offload import WeightStore
-from image_core.device.precision import check_result
 from image_core.device.tiling import Tiling, run_tiled
+from image_core.device.transfer import check_result
 from image_core.engines.interface import LoadSpec, open_engine
 from image_core.errors import NotFiniteError, OutOfMemoryError
 from image_core.images import LATENT_PX, Values

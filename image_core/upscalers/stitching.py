@@ -1,23 +1,24 @@
-"""Blend tiles in main memory. It gives the result of `Tiling.blend` within rounding, in a quarter of the time."""
+"""Blend tiles into an image. It gives the result of `Tiling.blend` within rounding, on a CPU in less time."""
 
 from collections.abc import Iterable
 
 import numpy as np
 import torch
 
+from image_core.arrays.placement import Device, make_zeros, move
 from image_core.device.tiling import Tiling, make_ramp
 from image_core.images import Values
 
 
-def stitch_tiles(tiling: Tiling, tiles: Iterable[Values], cell_px: int) -> Values:
+def stitch_tiles(tiling: Tiling, tiles: Iterable[Values], cell_px: int, device: Device = None) -> Values:
     """Return the image, (H, W, 3), of tiles (h, w, 3) in the order of `tiling.boxes`."""
     tops, lefts, heights, widths = zip(*tiling.boxes, strict=True)
     down = share_axis(set(tops), heights[0], tiling.rows, tiling.overlap, cell_px)
     across = share_axis(set(lefts), widths[0], tiling.columns, tiling.overlap, cell_px)
-    total = np.zeros((tiling.rows * cell_px, tiling.columns * cell_px, 3), np.float32)
+    total = make_zeros((tiling.rows * cell_px, tiling.columns * cell_px, 3), "float32", device)
     for top, left, tile in zip(tops, lefts, tiles, strict=True):
-        weighted = tile * across[left][:, None].repeat(3, 1)  # NumPy is slow to broadcast over three channels
-        weighted *= down[top][:, None, None]
+        weighted = tile * move(across[left][:, None].repeat(3, 1), device)  # NumPy is slow to broadcast channels
+        weighted *= move(down[top][:, None, None], device)
         total[top * cell_px :, left * cell_px :][: len(tile), : tile.shape[1]] += weighted
     return total
 

@@ -19,10 +19,11 @@ import torch
 from numpy.typing import NDArray
 from torch.nn import functional as F
 
+from image_core.arrays.filters import resample_bicubic
+from image_core.arrays.placement import pad_to_latent, to_host
 from image_core.device.memory import Workload
 from image_core.generator import Unsure
-from image_core.images import LATENT_PX, ImageArray, Values, pad_to_latent, peak, scaled_size, to_tensor
-from image_core.kernel.resampling import resample_bicubic
+from image_core.images import LATENT_PX, ImageArray, Values, peak, scaled_size, to_tensor
 from image_core.options.upscale import Draws
 from image_core.upscalers.arrays import upsample
 from image_core.upscalers.interface import Batch, Request, Size, Upscaler
@@ -68,7 +69,7 @@ def measure_spread(upscaler: Upscaler, request: Request, draws: Draws, size: Siz
     if isinstance(upscaler, RestoredUpscaler):
         request = upscaler.make_model_request(upscaler.restore(request, size)[1], size)
     model = find_one_step(upscaler, "--uncertainty")
-    start = upsample(request.image if request.start is None else request.start, size)
+    start = upsample(request.image if request.start is None else to_host(request.start), size)
     request = replace(request, embedding=model.choose_embedding([request], [start]))
     is_variational = model.load_for_torch is None and isinstance(model.generator.autoencoder, Unsure)
     sigma, source = None if is_variational else estimate_noise(request.image), torch.Generator().manual_seed(draws.seed)
@@ -99,8 +100,9 @@ def run_draw(
     model: OneStepUpscaler, request: Request, start: Values, noise: torch.Tensor | None, workload: Workload
 ) -> Values:
     size = len(start), start.shape[1]
-    step = model.prepare_step(Batch([request], size, workload), [model.make_inputs(request, size, start)])
-    return model.finish(request, start, model.network.generate(replace(step, noise=noise))[0]).clip(-1, 1)
+    inputs = model.make_inputs(request, size, start)
+    step = model.prepare_step(Batch([request], size, workload), [inputs])
+    return model.finish(request, inputs, model.network.generate(replace(step, noise=noise))[0]).clip(-1, 1)
 
 
 def estimate_noise(image: ImageArray) -> float:

@@ -8,10 +8,10 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.arrays.expression import Filter, read_plane
 from image_core.device.processor import default_threads
 from image_core.images import ImageArray, to_eight_bit
 from image_core.kernel.binding import Floats, allocate_aligned, pointer
-from image_core.kernel.expression import Filter, read_plane
 from image_core.kernel.usable import shared_binding
 from osediff_video.flow.warp import Flow
 

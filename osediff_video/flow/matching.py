@@ -7,9 +7,9 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.arrays.expression import read_plane
+from image_core.arrays.filters import blur, read_box_mean
 from image_core.images import ImageArray, Values, to_eight_bit
-from image_core.kernel.expression import read_plane
-from image_core.kernel.resampling import blur, read_box_mean
 from osediff_video.flow.estimate import estimate_flow
 from osediff_video.flow.warp import Flow, get_positions
 

@@ -5,9 +5,9 @@ from collections.abc import Sequence
 import cv2
 import numpy as np
 
+from image_core.arrays.expression import read_plane
+from image_core.arrays.filters import blur, read_box_mean
 from image_core.images import Values
-from image_core.kernel.expression import read_plane
-from image_core.kernel.resampling import blur, read_box_mean
 from osediff_video.flow.warp import Flow, get_positions, mask_inside, warp
 
 WIDE_PX = 12

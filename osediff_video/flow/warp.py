@@ -8,9 +8,12 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.arrays.expression import read_plane
+from image_core.arrays.placement import Device, gather, get_device, move, repeat, stack
 from image_core.images import Values
 from image_core.kernel.array_layers import allocate_array
 from image_core.kernel.usable import shared_binding
+from osediff_video.opencv import resize
 
 Flow = NDArray[np.float32]
 """(H, W, 2): for every pixel, by how many pixels right and down it is found in the other frame."""
@@ -29,7 +32,11 @@ def get_positions(height: int, width: int) -> Values:
 
 
 def warp(image: NDArray, flow: Flow, interpolation: int = cv2.INTER_CUBIC) -> NDArray:
-    """Warp (H, W) or (H, W, C). Outside the image its border is repeated."""
+    """Warp (H, W) or (H, W, C). Outside the image its border is repeated. A GPU interpolates bicubically."""
+    if get_device(image, flow):
+        from image_core.arrays import on_torch
+
+        return on_torch.warp_image(*gather(image, flow))
     return cv2.remap(image, get_positions(*flow.shape[:2]) + flow, None, interpolation, None, cv2.BORDER_REPLICATE)
 
 
@@ -56,11 +63,11 @@ def find_inside(flow: Flow) -> Values:
     return mask_inside(flow, get_positions(*flow.shape[:2]) + flow)
 
 
-def resize_flow(flow: Flow, height: int, width: int) -> Flow:
-    """Return a flow on a grid of another size, in the pixels of that grid."""
+def resize_flow(flow: Flow, height: int, width: int, device: Device = None) -> Flow:
+    """Return a flow on a grid of another size, in the pixels of that grid, and on a device."""
     rows, columns = flow.shape[:2]
     scales = np.full((columns, 2), (width / columns, height / rows), np.float32)  # NumPy is slow with pairs
-    return cv2.resize(flow * scales, (width, height))
+    return resize(move(flow * scales, device), (height, width))
 
 
 def resize_to_blocks(motion: Sequence[Values], shape: tuple[int, ...]) -> Values:
@@ -73,18 +80,23 @@ def resize_to_blocks(motion: Sequence[Values], shape: tuple[int, ...]) -> Values
 
 def correct_phase(shifts: Values) -> Values:
     """Return the shifts that `warp_blocks` interpolates with."""
-    fraction = shifts - np.floor(shifts)
-    return np.asarray(shifts - PHASE_ERROR * fraction * (1 - fraction) * (1 - 2 * fraction), np.float32)
+    fraction = shifts % 1
+    return shifts - PHASE_ERROR * fraction * (1 - fraction) * (1 - 2 * fraction)
 
 
 def warp_blocks(plane: Values, blocks: Values, base: Values | None = None, into: Values | None = None) -> Values:
     """Return share * (the warped plane - base). blocks: from `resize_to_blocks`. into: a plane that it is added to."""
-    (height, width), result = plane.shape, np.empty_like(plane) if into is None else into
-    assert plane.shape == result.shape and blocks.shape == (3, -(-height // BLOCK_PX), -(-width // BLOCK_PX))
-    if binding := shared_binding():
+    height, width = plane.shape
+    device = get_device(plane, base, into)
+    assert blocks.shape == (3, -(-height // BLOCK_PX), -(-width // BLOCK_PX))
+    if device is None and (binding := shared_binding()):
+        result = np.empty_like(plane) if into is None else into
+        assert result.shape == plane.shape
         arguments = plane, base, into, height, width, blocks, c_float(PHASE_ERROR), result
         binding.by_rows("warp_blocks", blocks.shape[1], 0, *arguments, samples=2 * plane.size)
         return result
-    *flow, share = blocks.repeat(BLOCK_PX, 1).repeat(BLOCK_PX, 2)[:, :height, :width]
-    warped = warp(plane, correct_phase(np.dstack(flow)))
-    return np.add(share * (warped if base is None else warped - base), 0 if into is None else into, out=result)
+    blocks = move(blocks, device)
+    fields = stack([*correct_phase(blocks[:2]), blocks[2]], -1)
+    fields = repeat(repeat(fields, BLOCK_PX, 1), BLOCK_PX, 0)[:height, :width]
+    change = read_plane(warp(plane, fields[..., :2])) - (0 if base is None else base)
+    return (change * fields[..., 2] + (0 if into is None else into)).compute(out=into)

@@ -6,6 +6,11 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.arrays.expression import mix, read_plane
+from image_core.arrays.filters import make_nearest_filter
+from image_core.arrays.placement import get_device, move, split_channels
+from image_core.upscalers.arrays import read_luma
+from osediff_video.opencv import merge_planes, resize
 from osediff_video.types import ImageArray
 
 NOISE = 6 / 255
@@ -24,13 +29,16 @@ def keep_grey(source: ImageArray, result: ImageArray) -> ImageArray:
     """
     if colored(source[::3, ::3]).mean() > COLORED_SHARE:
         return result
-    size = result.shape[1::-1]
-    plain = cv2.resize(source, size, interpolation=cv2.INTER_CUBIC)
-    grey, plain_grey = (cv2.cvtColor(np.ascontiguousarray(image), cv2.COLOR_RGB2GRAY) for image in (result, plain))
-    brighter, darker = (cv2.merge([cv2.subtract(*pair)] * 3) for pair in ((grey, plain_grey), (plain_grey, grey)))
-    fixed = cv2.subtract(cv2.add(plain, brighter, dst=plain), darker, dst=plain)
-    mask = cv2.resize(cv2.dilate(colored(source), MARGIN), size, interpolation=cv2.INTER_NEAREST)
-    return cast(ImageArray, cv2.copyTo(result, mask, fixed))
+    size = result.shape[:2]
+    grey = read_luma(result).compute()
+    source_grey = read_luma(source).compute()
+    has_color = cv2.dilate(colored(source), MARGIN)
+    mask = read_plane(has_color, *map(make_nearest_filter, has_color.shape, size))
+    channels = []
+    for own, plain in zip(split_channels(result), split_channels(source), strict=True):
+        fixed = read_plane(resize(move(plain - source_grey, get_device(result)), size, "bicubic")) + grey
+        channels.append(mix(fixed, own, mask).compute(8 * result.itemsize))
+    return merge_planes(channels)
 
 
 def colored(image: ImageArray) -> NDArray[np.uint8]:

@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.color import TONE_BLOCK_PX
+from image_core.arrays.color import TONE_BLOCK_PX
 from image_core.upscalers.interface import Size, Upscaler
 from osediff_video.types import ImageArray
 

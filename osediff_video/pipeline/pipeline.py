@@ -8,6 +8,7 @@ from itertools import islice
 
 from image_core.images import resize_bicubic, with_depth
 from image_core.upscalers.interface import Upscaler
+from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.media.writing.levels import strip_frame
 from osediff_video.media.yuv import depth_of, planar_format
 from osediff_video.pipeline.analysis import Analysis
@@ -25,6 +26,12 @@ Numbered = tuple[int, Frame]
 
 MOST_FOR_ENCODER = 2
 """Each thread holds one more frame. Longer queues only fill up before the slowest stage, unless it takes batches."""
+
+QUEUE_SHARE = 1 / 30
+"""Of the model's room on a GPU, for each queue there. All of them then take about half of what the model leaves."""
+
+LEAST_ON_GPU = 4
+"""Frames in a queue, memory permitting: stages wait for the GPU at different times."""
 
 MOST_KEPT = 4
 """The context of a stage is kept, which saves its warm-up where a scene or the video ends, up to so many results."""
@@ -103,7 +110,8 @@ class Pipeline:
         if for_encoder and bit_depth == 8 and planar_format(self.plan.encoder.pix_fmt):
             bit_depth = 16
         queued = self.enqueue(frames, count_frame_bytes(self.stages, source), self.stages[-1].queued_frames)
-        finished = map_and_close(partial(finish_frame, bit_depth=bit_depth), queued)
+        encoder = self.plan.encoder.intermediate if for_encoder else None
+        finished = map_and_close(partial(finish_frame, bit_depth=bit_depth, encoder=encoder), queued)
         result_bytes = count_picture_bytes(source, source.bit_depth) + count_picture_bytes(current, bit_depth)
         return self.enqueue(finished, result_bytes, MOST_FOR_ENCODER)
 
@@ -114,7 +122,11 @@ class Pipeline:
             self.upscaler.workers.set_threads()  # the thread count decides how torch rounds
             yield from items
 
-        depth = min(most, QUEUE_BYTES // item_bytes)
+        room_bytes = QUEUE_BYTES
+        if self.upscaler.is_on_gpu and self.upscaler.find_array_device(self.plan.upscaled_size):
+            room_bytes = int(QUEUE_SHARE * self.upscaler.planner.room_bytes)
+            most = most if self.pace else max(most, LEAST_ON_GPU)
+        depth = min(most, room_bytes // item_bytes)
         return prefetch(compute(), depth) if depth else compute()
 
 
@@ -137,9 +149,15 @@ def map_and_close[T](work: Callable[..., T], items: Iterable[object]) -> Generat
             items.close()
 
 
-def finish_frame(frame: Frame, bit_depth: int) -> Frame:
-    """Round a frame for the encoder, drop what only stages need, and resize its alpha."""
+def finish_frame(frame: Frame, bit_depth: int, encoder: EncoderPlan | None = None) -> Frame:
+    """Round a frame and bring it to the host, drop what only stages need, and resize its alpha.
+
+    encoder: a frame on a GPU is converted for it there, so that only its planes come down.
+    """
     result = replace(strip_frame(frame), pixels=frame.quantize(bit_depth))
+    if encoder and result.device and (planes := encoder.round_planes(result)):
+        result = replace(result, pixels=planes)
+    result = replace(result, pixels=result.samples)
     if frame.alpha is None:
         return result
     samples = result.planes.y if result.planes else result.image

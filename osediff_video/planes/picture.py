@@ -1,25 +1,29 @@
 """Bring a frame of any format to the 4:2:0 planes that the compact network reads, and its result to the output."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
-import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.color import fix_plane_colors, resize_bilinear
-from image_core.images import ImageArray, to_eight_bit
-from image_core.kernel.expression import sum_weighted
+from image_core.arrays.color import fix_plane_colors
+from image_core.arrays.expression import mix, read_plane, sum_weighted
+from image_core.arrays.filters import stretch
+from image_core.arrays.placement import Device, make_contiguous, move, move_together, repeat, stack, to_host
+from image_core.images import ImageArray
 from image_core.networks.compact.doubler import Doubled, Floats
 from image_core.networks.local_strength.degradation import measure_degradation
 from image_core.options.controls import LEAST_DENOISE, Controls, given_controls
 from image_core.upscalers.compact_images import add_source_chroma
 from osediff_video.media.writing.samples import planes_of
+from osediff_video.opencv import merge_planes
 from osediff_video.planes.resampling import Layout, make_layout, read_resampled, resample
 from osediff_video.planes.yuv import read_resized, resize_plane
 from osediff_video.types import ColorTags, Frame, Planes
 from osediff_video.types.color import BT709, FULL_RGB, get_conversion
-from osediff_video.types.frame import Compare, Samples, Unrounded
+from osediff_video.types.frame import Samples, Unrounded, reduce_depth
 from osediff_video.types.planes import CENTER, TOP_LEFT
 
 if TYPE_CHECKING:
@@ -54,7 +58,7 @@ def convert_for_network(planes: Planes) -> tuple[Floats, Floats]:
     size = planes.y.shape
     padded = [side + -side % 4 for side in size]
     cells = make_layout([side // 2 for side in padded], size, (2, 2), CENTER)
-    chroma = np.stack([resample_source(planes, index, cells) for index in (1, 2)])
+    chroma = stack([resample_source(planes, index, cells) for index in (1, 2)])
     return resample_source(planes, 0, make_layout(padded, size)), chroma
 
 
@@ -84,6 +88,7 @@ class Picture(Unrounded):
     """Hold a source and the compact network's result, which is resampled to `grid` when it is asked for.
 
     planes: of the source, from `get_planes`. doubled: None gives Lanczos. is_rgb: the source was.
+    device: the GPU that computes at the output's size; None is the host.
     """
 
     planes: Planes
@@ -91,6 +96,12 @@ class Picture(Unrounded):
     grid: OutputGrid
     model: "Upscaler"
     is_rgb: bool
+    device: Device = None
+
+    @cached_property
+    def placed(self) -> Planes:
+        """Return the source's planes on the device."""
+        return self.planes.moved(self.device)
 
     @property
     def size(self) -> tuple[int, int]:
@@ -112,11 +123,12 @@ class Picture(Unrounded):
 
     def to_rgb(self) -> ImageArray:
         if self.is_adjusted:
-            return Frame(pixels=self.quantize(16)).image
-        planes, full, restored = self.planes, self.grid.layouts[0], self.list_restored()
+            return Frame(pixels=self.quantize(16)).rgb
+        full = self.grid.layouts[0]
+        restored = self.list_restored()
         yuv = [resample(*own, full) for own in restored]
-        yuv += [resample_source(planes, index, full) for index in range(len(restored), 3)]
-        return cv2.merge([sum_weighted(yuv, row[:3], row[3]).compute(16) for row in self.rgb_matrix])
+        yuv += [resample_source(self.placed, index, full) for index in range(len(restored), 3)]
+        return merge_planes([sum_weighted(yuv, row[:3], row[3]).compute(16) for row in self.rgb_matrix])
 
     @property
     def rgb_matrix(self) -> NDArray[np.float64]:
@@ -131,15 +143,21 @@ class Picture(Unrounded):
         row = get_conversion(color, own, color, max(bit_depth, own))[index]
         return float(row[index] * get_unit(self.planes)), float(row[3])
 
-    def correct(self, compare: Compare) -> Picture:
-        if self.doubled is None or not self.model.restores:
-            return self  # the network for clean sources removes no noise, and `patterns` bounds what it adds
+    def reduce_result(self) -> tuple[Sequence[Floats], Sequence[Floats]]:
+        """Return Y, U and V as the network has read them, and its result at that size, on the host."""
+        assert self.doubled is not None
         luma, chroma = convert_for_network(self.planes)
-        made, source = [self.doubled[0], *self.doubled[1]], [luma, *chroma]
-        changes = compare(source, [resize_plane(a, b.shape) for a, b in zip(made, source, strict=True)])
-        pairs = zip(made, changes, strict=True)
+        source = luma, *chroma
+        pairs = zip((self.doubled[0], *self.doubled[1]), source, strict=True)
+        return source, move_together([resize_plane(made, plane.shape) for made, plane in pairs], None)
+
+    def add_changes(self, changes: Sequence[Floats | None]) -> Picture:
+        """Add planes of those sizes to the network's result."""
+        assert self.doubled is not None
+        pairs = zip((self.doubled[0], *self.doubled[1]), changes, strict=True)
         y, u, v = (a if b is None else (read_resized(b, a.shape) + a).compute() for a, b in pairs)
-        return replace(self, doubled=(y, self.doubled[1] if u is made[1] and v is made[2] else np.stack([u, v])))
+        keeps_chroma = changes[1] is None and changes[2] is None
+        return replace(self, doubled=(y, self.doubled[1] if keeps_chroma else stack([u, v])))
 
     def read_source_rgb(self) -> ImageArray:
         return self.planes.rgb
@@ -172,22 +190,25 @@ class Picture(Unrounded):
             return restored
         layout = make_layout(restored.shape[1:], planes.y.shape)
         source = np.stack([resample_source(planes, index, layout) for index in (1, 2)])
-        return add_source_chroma(restored, source, convert_for_network(planes)[1], share)
+        return move(add_source_chroma(to_host(restored), source, convert_for_network(planes)[1], share), self.device)
 
     def list_layers(self) -> list[tuple[Floats, Layout]]:
         """Return Y, U and V in 8-bit code values, without padding: the network's, or else the source's."""
         layers = []
         for plane, axes in self.list_restored():
             rows, columns = (axis._replace(samples=round(1 / axis.pitch)) for axis in axes)
-            layers.append((np.ascontiguousarray(plane[: rows.samples, : columns.samples]), (rows, columns)))
-        rest, unit = [locate_plane(self.planes, index) for index in range(len(layers), 3)], get_unit(self.planes)
-        return layers + [(np.divide(plane, unit, dtype=np.float32, order="C"), own) for plane, own in rest]
+            layers.append((make_contiguous(plane[: rows.samples, : columns.samples]), (rows, columns)))
+        for index in range(len(layers), 3):
+            plane, own = locate_plane(self.placed, index)
+            layers.append(((read_plane(plane) * (1 / get_unit(self.planes))).compute(), own))
+        return layers
 
     def quantize(self, bit_depth: int) -> Samples:
-        planes, restored, targets = self.planes, self.list_restored(), self.grid.layouts
+        restored = self.list_restored()
+        targets = self.grid.layouts
         if self.is_adjusted:
             made = [resample(*own, target) for own, target in zip(restored, targets, strict=False)]
-            pairs = [(plane, resample_source(planes, index, targets[index])) for index, plane in enumerate(made)]
+            pairs = [(plane, resample_source(self.placed, index, targets[index])) for index, plane in enumerate(made)]
             adjusted = apply_strength_and_colors(pairs, self)
             restored = list(zip(adjusted, targets, strict=False))
         rounded = [self.resample_and_round(*own, index, bit_depth) for index, own in enumerate(restored)]
@@ -205,14 +226,14 @@ class Picture(Unrounded):
         """Return the picture. finished: its first planes; the others are resampled from the source's."""
         planes, grid = self.planes, self.grid
         rest = [
-            self.resample_and_round(*locate_plane(planes, i), i, bit_depth, get_unit(planes))
+            self.resample_and_round(*locate_plane(self.placed, i), i, bit_depth, get_unit(planes))
             for i in range(len(finished), 3)
         ]
         y, u, v = finished + rest
         made = Planes(y, u, v, max(bit_depth, planes.bit_depth), planes.color, grid.subsampling, grid.siting)
         if not self.is_rgb:
             return made
-        return to_eight_bit(made.rgb) if bit_depth <= 8 else made.rgb
+        return reduce_depth(made.rgb) if bit_depth <= 8 else made.rgb
 
 
 def apply_strength_and_colors(pairs: list[tuple[Floats, Floats]], picture: Picture) -> list[Floats]:
@@ -221,11 +242,12 @@ def apply_strength_and_colors(pairs: list[tuple[Floats, Floats]], picture: Pictu
     options, results = model.options, []
     local = measure_degradation(np.divide(planes.y, get_unit(planes), dtype=np.float32)) if options.adaptive else None
     for index, (plane, plain) in enumerate(pairs):
-        share = np.float32(picture.strength) * (1 if local is None else resize_bilinear(local, *plane.shape))
-        result, (across, down) = plain + share * (plane - plain), subsampling if index else (1, 1)
+        share = picture.strength if local is None else stretch(local, plane.shape) * picture.strength
+        result = mix(plain, plane, share).compute()
+        across, down = subsampling if index else (1, 1)
         if model.color_fix != "none" or options.keep_tones:
-            large = [one.repeat(down, 0).repeat(across, 1) for one in (result, plain)]  # fixes count luma pixels
+            large = [repeat(repeat(one, down, 0), across, 1) for one in (result, plain)]  # fixes count luma pixels
             fixed = fix_plane_colors(large[0], large[1], model.color_fix, options.keep_tones)
-            result = np.mean([fixed[y::down, x::across] for y in range(down) for x in range(across)], 0)
+            result = stack([fixed[y::down, x::across] for y in range(down) for x in range(across)]).mean(0)
         results.append(result)
     return results

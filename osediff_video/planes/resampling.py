@@ -1,15 +1,14 @@
 """Resample a plane with Lanczos between two grids of any pitch and offset, so that chroma keeps its siting."""
 
-import math
 from collections.abc import Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.kernel.expression import Expression, Filter, read_plane
-from image_core.kernel.resampling import evaluate_lanczos
+from image_core.arrays.expression import Expression, Filter, read_plane
+from image_core.arrays.filters import evaluate_lanczos, make_shifting_filter
 
 SOFTER_ABOVE = 1.6
 """A larger reduction takes two lobes, not three, which would leave the network's result sharper than its source."""
@@ -59,10 +58,5 @@ def make_grid_filter(old: Axis, new: Axis) -> Filter:
     centres = round((new.edge - old.edge) / old.pitch + step / 2 - 0.5, 6) + step * np.arange(new.samples)
     if step == 1 and centres[0].is_integer():
         return Filter(centres.astype(np.int32), np.ones((new.samples, 1), np.float32), is_shift=True)
-    width, lobes = max(1.0, step), 2 if step > SOFTER_ABOVE else 3
-    starts, taps = np.floor(centres - lobes * width) + 1, math.ceil(2 * lobes * width)
-    distances = ((starts - centres)[:, None] + np.arange(taps if step == 1 else taps + -taps % 4)) / width
-    weights = evaluate_lanczos(distances, lobes)
-    return Filter(
-        starts.astype(np.int32), (weights / weights.sum(1, keepdims=True)).astype(np.float32), bool(step == 1)
-    )
+    lobes = 2 if step > SOFTER_ABOVE else 3
+    return make_shifting_filter(partial(evaluate_lanczos, lobes=lobes), lobes, centres, step)

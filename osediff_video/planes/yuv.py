@@ -7,9 +7,12 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.images import get_white
-from image_core.kernel.expression import Expression, read_plane
-from image_core.kernel.resampling import make_bicubic_filter, read_area_mean
+from image_core.arrays.expression import Expression, read_plane, sum_weighted
+from image_core.arrays.filters import make_bicubic_filter, read_area_mean
+from image_core.arrays.placement import get_device, move, move_together, to_host
+from image_core.images import ImageArray, get_white
+from image_core.upscalers.arrays import get_rows
+from osediff_video.opencv import merge_planes, resize
 from osediff_video.types import ColorTags, Frame, Planes
 from osediff_video.types.color import BT709, get_conversion
 
@@ -20,15 +23,16 @@ CODING = ColorTags(BT709, BT709, BT709, full_range=True).coding(8)[:3, :3]
 
 
 def read_yuv(frame: Frame, size: tuple[int, int]) -> list[Floats]:
-    """Return luma of `size`, 0 for black to 255 for white, and both chroma planes at half of that, around 0."""
+    """Return on the host luma of `size`, from 0 for black to 255, and both chroma planes at half of that, around 0."""
     half = (size[0] + 1) // 2, (size[1] + 1) // 2
-    if (planes := frame.planes) is None:
-        small = resize_plane(frame.image, size).astype(np.float32)
-        y, u, v = cv2.split(cv2.transform(small, CODING / get_white(frame.image)))
+    if not isinstance(planes := frame.rounded, Planes):
+        small = to_host(resize_plane(planes, size)).astype(np.float32)
+        y, u, v = cv2.split(cv2.transform(small, CODING / get_white(planes)))
         return [np.asarray(y, np.float32), resize_plane(u, half), resize_plane(v, half)]
     gains, zeros = get_units(planes)
     parts = zip((planes.y, planes.u, planes.v), (size, half, half), gains, zeros, strict=True)
-    return [((read_resized(plane, shape) - zero) * (1 / gain)).compute() for plane, shape, gain, zero in parts]
+    yuv = [((read_resized(plane, shape) - zero) * (1 / gain)).compute() for plane, shape, gain, zero in parts]
+    return list(move_together(yuv, None))
 
 
 def add_changes(frame: Frame, changes: Sequence[Floats | Expression]) -> Frame:
@@ -36,18 +40,22 @@ def add_changes(frame: Frame, changes: Sequence[Floats | Expression]) -> Frame:
 
     An expression must have the size of its plane.
     """
-    if (planes := frame.planes) is None:
-        size = changes[0].shape[0], changes[0].shape[1]
-        yuv = cv2.merge([resize_plane(one, size) if isinstance(one, np.ndarray) else one.compute() for one in changes])
-        rgb = resize_plane(cv2.transform(yuv, np.linalg.inv(CODING)[:, : len(changes)]), frame.size)
-        image = cv2.addWeighted(frame.image, 65535 / get_white(frame.image), rgb, 65535, 0, dtype=cv2.CV_16U)
-        return replace(frame, image=image)
+    if not isinstance(planes := frame.rounded, Planes):
+        return replace(frame, image=add_to_image(planes, changes))
     deep = planes.converted(16, planes.color, planes.subsampling, planes.siting)
     result = [deep.y, deep.u, deep.v]
     for index, (change, gain) in enumerate(zip(changes, get_units(deep)[0], strict=False)):
         added = read_resized(change, result[index].shape) if isinstance(change, np.ndarray) else change
         result[index] = (added * gain + result[index]).compute(16)
     return replace(frame, planes=replace(deep, y=result[0], u=result[1], v=result[2]))
+
+
+def add_to_image(image: ImageArray, changes: Sequence[Floats | Expression]) -> ImageArray:
+    yuv = [one.compute() if isinstance(one, Expression) else resize_plane(one, changes[0].shape) for one in changes]
+    rgb = merge_planes([sum_weighted(yuv, row[: len(yuv)]).compute() for row in np.linalg.inv(CODING)])
+    added = resize_plane(move(rgb, get_device(image)), image.shape[:2])
+    rows = sum_weighted(map(get_rows, (image, added)), (65535 / get_white(image), 65535))
+    return rows.compute(16).reshape(image.shape)
 
 
 def get_units(planes: Planes) -> tuple[list[float], list[float]]:
@@ -59,11 +67,12 @@ def get_units(planes: Planes) -> tuple[list[float], list[float]]:
 def resize_plane(plane: NDArray, size: Sequence[int]) -> NDArray:
     if plane.shape[:2] == tuple(size):
         return plane
-    if len(plane) > size[0] and plane.shape[:2] != (2 * size[0], 2 * size[1]):
-        depth = None if plane.dtype.kind == "f" else 8 * plane.itemsize
-        return read_area_mean(plane, size).compute(depth).reshape(*size, *plane.shape[2:])
-    method = cv2.INTER_AREA if plane.shape[0] > size[0] else cv2.INTER_CUBIC
-    return cv2.resize(plane, (size[1], size[0]), interpolation=method)
+    if len(plane) <= size[0]:
+        return resize(plane, size, "bicubic")
+    if get_device(plane) is None and plane.shape[:2] == (2 * size[0], 2 * size[1]):
+        return cv2.resize(plane, (size[1], size[0]), interpolation=cv2.INTER_AREA)
+    depth = None if plane.itemsize > 2 else 8 * plane.itemsize
+    return read_area_mean(plane, size).compute(depth).reshape(*size, *plane.shape[2:])
 
 
 def read_resized(plane: NDArray, size: Sequence[int]) -> Expression:

@@ -1,5 +1,6 @@
 """Upscale and encode consecutive segments. Every kind of job does so here, in whichever process."""
 
+from collections import deque
 from collections.abc import Callable
 from contextlib import closing
 from dataclasses import replace
@@ -8,9 +9,10 @@ from typing import NamedTuple
 
 from image_core.device.memory import trim_heap
 from image_core.reporting.activity import announce, doing
-from osediff_video.job.encoder_pace import could_use_hardware, with_encoder_hint
+from osediff_video.job.encoder_pace import could_use_hardware, count_encoders, with_encoder_hint
 from osediff_video.job.folder import Job
-from osediff_video.media.writing.segment import Segment, SegmentWriter
+from osediff_video.media.writing.background import BackgroundWriter
+from osediff_video.media.writing.segment import Segment
 from osediff_video.pipeline.analysis import Marks
 from osediff_video.pipeline.pipeline import Pipeline
 from osediff_video.sources.bookmarks import Bookmarks
@@ -52,27 +54,36 @@ def write_segments(
     results = pipeline.frames(run.first * plan.segment_frames, end, bookmarks, for_encoder=True)
     wants_hint = could_use_hardware(plan, pipeline.upscaler.is_on_gpu)
     frames = with_encoder_hint(results, pipeline.upscaler.report) if wants_hint else results
-    writer: SegmentWriter | None = None
+    most_open, most_waiting = count_encoders(plan, pipeline.upscaler.is_on_gpu)
+    writers = deque[BackgroundWriter]()
 
-    def finish(writer: SegmentWriter) -> None:
+    def close_last() -> None:
         begin()
-        add(writer.finish(bookmarks.take((writer.index + 1) * plan.segment_frames)))
+        writers[-1].close(bookmarks.take((writers[-1].writer.index + 1) * plan.segment_frames))
+
+    def collect(most: int) -> None:
+        """Add the segments that are finished, in order, and wait until only so many are open."""
+        while writers and (finished := writers[0].finished) and (len(writers) > most or finished.done()):
+            add(finished.result())
+            writers.popleft()
+            trim_heap()  # or the holes that the encoder leaves add 100 MB at 1080p
 
     try:
         with closing(results):
             for index, frame in frames:
-                if writer is not None and writer.index != index:
-                    finish(writer)
-                    writer = None
-                    trim_heap()  # or the holes that the encoder leaves add 100 MB at 1080p
-                writer = writer or SegmentWriter(folder, index, plan.encoder)
-                writer.write(frame)
-                report(writer.count)
-        if writer is not None:
+                if writers and writers[-1].writer.index != index:
+                    close_last()
+                    collect(most_open - 1)
+                collect(most_open)
+                if not writers or writers[-1].finished:
+                    writers.append(BackgroundWriter(folder, index, plan.encoder, most_waiting))
+                writers[-1].write(frame)
+                report(sum(one.writer.count for one in writers))
+        if writers:
             announce("")  # the last clip is done
             with doing("encoding the last frames"):
-                finish(writer)
-            writer = None
+                close_last()
+                collect(0)
     finally:
-        if writer is not None:
+        for writer in writers:
             writer.discard()

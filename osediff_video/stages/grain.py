@@ -1,13 +1,15 @@
 """Add fine luma grain, which hides the waxy look of restored skin and foliage."""
 
 from collections.abc import Iterator
+from functools import lru_cache
 from statistics import NormalDist
 
 import cv2
 import numpy as np
 
-from image_core.kernel.expression import Expression, read_plane
-from image_core.kernel.resampling import make_centred_filter, stretch
+from image_core.arrays.expression import Expression, read_plane, sum_weighted
+from image_core.arrays.filters import make_centred_filter, stretch
+from image_core.arrays.placement import Device, move
 from image_core.upscalers.added_detail import ramp
 from osediff_video.options.video import VideoOptions
 from osediff_video.planes.yuv import Floats, add_changes, read_yuv
@@ -23,6 +25,7 @@ HARD_EDGE, RINGING_PX, HARD_SHARES, LEAST_AREA = 24, 17, (0.45, 0.7), 0.005
 and if it covers this share of the frame."""
 
 WINDOW_PX = 7
+PLATE_MARGIN_PX = 512
 
 NORMAL = np.array([NormalDist().inv_cdf((byte + 0.5) / 256) for byte in range(256)], np.float32)
 """Turns random bytes into Gaussian noise, faster than NumPy draws it."""
@@ -54,7 +57,7 @@ class Grain(Stage):
                 weight *= smoothness(read_yuv(frame, source.size)[0])
             if amount:
                 draw = np.random.default_rng([frame.index, frame.pts % 2**63])
-                grain = pattern(draw, height, width, SIZE_PX + SIZE_PER_SCALE * factor)
+                grain = pattern(draw, height, width, SIZE_PX + SIZE_PER_SCALE * factor, frame.device)
                 frame = add_changes(frame, [grain * stretch(amount * weight, frame.size)])
             yield frame
 
@@ -80,10 +83,20 @@ def find_graphics(luma: Floats) -> Floats:
     return cv2.dilate(shares.astype(np.float32).take(labels), np.ones((WINDOW_PX + 2,) * 2, np.uint8))
 
 
-def pattern(draw: np.random.Generator, height: int, width: int, size_px: float) -> Expression:
-    """Return blurred noise with a deviation of 1."""
+def pattern(draw: np.random.Generator, height: int, width: int, size_px: float, device: Device = None) -> Expression:
+    """Return blurred noise with a deviation of 1: the sum of two crops of a plate. One alone would seem to move."""
+    plate = make_plate(height + PLATE_MARGIN_PX, width + PLATE_MARGIN_PX, size_px, device)
+    half = PLATE_MARGIN_PX // 2
+    corners = draw.integers(half - 8, size=(2, 2)) + np.array([[0], [half]])  # never the same, nor within the blur
+    crops = (plate[top : top + height, left : left + width] for top, left in corners.tolist())
+    return sum_weighted(crops, 2 * [0.5**0.5])
+
+
+@lru_cache(2)
+def make_plate(height: int, width: int, size_px: float, device: Device) -> Floats:
+    """Return the noise that all frames take their grain from, so that none has to be sent to a GPU."""
     taps = cv2.getGaussianKernel(7, size_px, cv2.CV_32F)
     taps /= np.linalg.norm(taps)
-    uniform = draw.bit_generator.random_raw(height * width // 8 + 1).view(np.uint8)[: height * width]
-    noise = cv2.LUT(uniform.reshape(height, width), NORMAL)
-    return read_plane(noise, *(make_centred_filter(taps.ravel(), side) for side in noise.shape))
+    uniform = np.random.default_rng(0).bit_generator.random_raw(height * width // 8 + 1).view(np.uint8)
+    noise = move(cv2.LUT(uniform[: height * width].reshape(height, width), NORMAL), device)
+    return read_plane(noise, *(make_centred_filter(taps.ravel(), side) for side in noise.shape)).compute()

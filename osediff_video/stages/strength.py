@@ -4,18 +4,20 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
-import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.arrays.expression import mix
+from image_core.arrays.placement import move
 from image_core.images import with_depth
+from image_core.upscalers.arrays import get_rows
 from image_core.upscalers.lanczos import resize_lanczos
 from osediff_video.planes.yuv import read_yuv
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Stage
 from osediff_video.stages.live_action import LiveActionMeter
 from osediff_video.stages.resize import resize_planes
-from osediff_video.types import Frame
+from osediff_video.types import Frame, Planes
 
 
 @dataclass
@@ -37,14 +39,14 @@ class Strength(Stage):
 
 def blend_with_source(frame: Frame, strength: float) -> Frame:
     def blend(result: NDArray[Any], plain: NDArray[Any]) -> NDArray[Any]:
-        return cv2.addWeighted(result, strength, plain, 1 - strength, 0)
+        return mix(get_rows(plain), get_rows(result), strength).compute(16).reshape(result.shape)
 
     source = frame.source
-    if frame.planes is None or source.planes is None:
-        resized = resize_lanczos(with_depth(source.image, np.uint16), frame.size)
-        return replace(frame, image=blend(with_depth(frame.image, np.uint16), resized))
-    made = frame.planes.converted(16, frame.planes.color, *frame.planes.grid)
-    plain = resize_planes(source.planes.converted(16, made.color, *made.grid), frame.size)
+    if not isinstance(frame.rounded, Planes) or source.planes is None:
+        resized = resize_lanczos(move(with_depth(source.image, np.uint16), frame.device), frame.size)
+        return replace(frame, image=blend(with_depth(frame.rgb, np.uint16), resized))
+    made = frame.rounded.converted(16, frame.rounded.color, *frame.rounded.grid)
+    plain = resize_planes(source.planes.moved(frame.device).converted(16, made.color, *made.grid), frame.size)
     return replace(
         frame, planes=replace(made, y=blend(made.y, plain.y), u=blend(made.u, plain.u), v=blend(made.v, plain.v))
     )

@@ -1,22 +1,21 @@
 """Define the frame that travels from the decoder to the encoder."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any, cast
+from functools import cached_property
+from typing import TYPE_CHECKING, Any
 
-import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.arrays.expression import read_plane
+from image_core.arrays.placement import Device, get_device, to_host
 from image_core.images import ImageArray, get_white
 from image_core.options.controls import Controls
 from osediff_video.types.planes import Plane, Planes
 
 Samples = ImageArray | Planes
 """A picture in integer code values."""
-
-Compare = Callable[[Sequence[NDArray[np.float32]], Sequence[NDArray[np.float32]]], Sequence[NDArray[np.float32] | None]]
-"""Takes Y, U and V of a source and of its reduced result, and returns what to add to each plane, or None."""
 
 
 class SpreadCaptions(bytes):
@@ -39,10 +38,6 @@ class Unrounded:
         """Do as `Frame.quantize`."""
         raise NotImplementedError
 
-    def correct(self, compare: Compare) -> Unrounded | None:  # noqa: ARG002
-        """Apply the fidelity guard without a conversion at the output's size; None if it cannot."""
-        return None
-
 
 Pixels = Samples | Unrounded
 
@@ -53,8 +48,9 @@ class Frame:
 
     image: (H, W, 3) RGB, uint8 or uint16; of a frame with planes it is computed on first use.
     planes: the YUV samples; None for a frame that was made from RGB.
-    pixels: the picture as it was made, also unrounded. As the only field that holds it, it lets
-        `dataclasses.replace` copy a frame without converting it, and a new `image` or new `planes` replace it whole.
+    pixels: the picture as it was made, also unrounded or on a GPU, from which `image` and `planes` download it. As the
+        only field that holds it, it lets `dataclasses.replace` copy a frame without converting it, and a new `image`
+        or new `planes` replace it whole.
     pts, duration: in the time base of its VideoInfo; duration 0 is unknown.
     alpha: (H, W) of the same dtype as the image, or None.
     cut: the frame begins a shot.
@@ -126,14 +122,20 @@ class Frame:
         def planes(self) -> Planes | None:
             return self.samples if isinstance(self.samples, Planes) else None
 
-    @property
+    @cached_property
+    def rounded(self) -> Samples:
+        """Return the picture in code values where it is, also on a GPU. What is not rounded yet gets 16 bits."""
+        return self.quantize(16)
+
+    @cached_property
     def samples(self) -> Samples:
-        """Return the picture in code values; what is not rounded yet gets 16 bits. Computed once."""
-        if isinstance(self.pixels, np.ndarray | Planes):
-            return self.pixels
-        if "_samples" not in vars(self):
-            vars(self)["_samples"] = self.quantize(16)
-        return cast(Samples, vars(self)["_samples"])
+        """Return the same on the host."""
+        return self.rounded.moved(None) if isinstance(self.rounded, Planes) else to_host(self.rounded)
+
+    @property
+    def device(self) -> Device:
+        """Return the GPU that holds the picture; None is the host."""
+        return get_device(self.rounded.y if isinstance(self.rounded, Planes) else self.rounded)
 
     @property
     def size(self) -> tuple[int, int]:
@@ -150,8 +152,10 @@ class Frame:
 
     @property
     def rgb(self) -> ImageArray:
-        """Return the picture as `image` does, without rounding its planes first."""
-        return self.pixels.to_rgb() if isinstance(self.pixels, Unrounded) else self.image
+        """Return the picture as RGB where it is, without rounding its planes first."""
+        if isinstance(self.pixels, Unrounded):
+            return self.pixels.to_rgb()
+        return self.pixels.rgb if isinstance(self.pixels, Planes) else self.pixels
 
     @property
     def values(self) -> NDArray[np.float32]:
@@ -164,7 +168,7 @@ class Frame:
             raise ValueError(f"expected RGB (H, W, 3) of floats from 0 to 1, got {values.shape} of {values.dtype}")
         if not np.isfinite(values).all():
             raise ValueError("expected finite values, got NaN or infinity")
-        return replace(self, image=scale_samples(np.asarray(values, np.float32), 65535, cv2.CV_16U))
+        return replace(self, image=scale_samples(np.asarray(values, np.float32), 65535, 16))
 
     def with_side(self, data: object) -> Frame:
         """Return the frame with side data for later stages, in place of other data of that type."""
@@ -174,10 +178,14 @@ class Frame:
         """Return the picture in code values. RGB is rounded to 8 bits for up to 8; rounded planes stay as they are."""
         if isinstance(self.pixels, Unrounded):
             return self.pixels.quantize(bit_depth)
-        is_reduced = isinstance(self.pixels, np.ndarray) and bit_depth <= 8 and get_white(self.pixels) > 255
-        return scale_samples(cast(ImageArray, self.pixels), 1 / 257, cv2.CV_8U) if is_reduced else self.pixels
+        return self.pixels if isinstance(self.pixels, Planes) or bit_depth > 8 else reduce_depth(self.pixels)
 
 
-def scale_samples(image: NDArray[Any], gain: float, depth: int) -> ImageArray:
-    """Multiply, round and clip to one of OpenCV's depths, in one pass."""
-    return cast(ImageArray, cv2.addWeighted(image, gain, image, 0, 0, dtype=depth))
+def reduce_depth(image: ImageArray) -> ImageArray:
+    """Return RGB in 8 bits."""
+    return image if get_white(image) == 255 else scale_samples(image, 1 / 257, 8)
+
+
+def scale_samples(image: NDArray[Any], gain: float, bit_depth: int) -> ImageArray:
+    """Multiply, round and clip to a bit depth, in one pass."""
+    return (read_plane(image.reshape(len(image), -1)) * gain).compute(bit_depth).reshape(image.shape)

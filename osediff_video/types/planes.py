@@ -3,16 +3,17 @@
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from functools import cache, cached_property, lru_cache
-from typing import Any, NamedTuple, cast
+from functools import cache, cached_property, lru_cache, partial
+from typing import Any, NamedTuple
 
-import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.arrays.expression import Expression, Filter, read_plane, sum_weighted
+from image_core.arrays.filters import evaluate_cubic, make_shifting_filter
+from image_core.arrays.placement import Device, move_together
 from image_core.images import ImageArray
-from image_core.kernel.expression import Expression, Filter, read_plane, sum_weighted
-from image_core.kernel.resampling import evaluate_cubic
+from osediff_video.opencv import merge_planes, split_image
 from osediff_video.types.color import FULL_RGB, ColorTags, get_conversion
 from osediff_video.types.geometry import UNCROPPED, Crop, Orientation
 
@@ -64,19 +65,25 @@ class Planes:
     ) -> Planes:
         """Convert RGB (H, W, 3), uint8 or uint16, to planes of this description."""
         matrix = get_conversion(FULL_RGB, 8 * image.itemsize, color, bit_depth)
-        y, u, v = transform(cv2.split(image), FULL, matrix, Grid(subsampling, siting), bit_depth)
+        y, u, v = transform(split_image(image), FULL, matrix, Grid(subsampling, siting), bit_depth)
         return cls(y, u, v, bit_depth, color, subsampling, siting)
 
     @property
     def grid(self) -> Grid:
         return Grid(self.subsampling, self.siting)
 
+    def moved(self, device: Device) -> Planes:
+        """Return the picture on a GPU, or on the host for None."""
+        planes = self.y, self.u, self.v
+        y, u, v = moved = move_together(planes, device)
+        return self if moved is planes else replace(self, y=y, u=u, v=v)
+
     @cached_property
     def rgb(self) -> ImageArray:
         """Return the picture as RGB (H, W, 3), clipped; uint16 for more than 8 bits. Computed once."""
         depth = 8 * self.y.itemsize
         matrix = get_conversion(self.color, self.bit_depth, FULL_RGB, depth)
-        return cast(ImageArray, cv2.merge(transform((self.y, self.u, self.v), self.grid, matrix, FULL, depth)))
+        return merge_planes(transform((self.y, self.u, self.v), self.grid, matrix, FULL, depth))
 
     def unclipped_rgb(self) -> list[NDArray[np.float32]]:
         """Return red, green and blue, (H, W) each, with black at 0 and white at 1."""
@@ -131,7 +138,7 @@ def transform(
     @cache
     def read(index: int, target: Grid) -> Expression | NDArray[Any]:
         moved = read_on_grid(channels[index], grid if index else FULL, target, shape)
-        return moved.compute() if moved.shape < channels[index].shape else moved  # U and V may both need it
+        return moved.compute() if moved.shape < tuple(channels[index].shape) else moved  # U and V may both need it
 
     results = []
     for own, (row, target) in enumerate(zip(matrix, (FULL, to, to), strict=False)):
@@ -154,9 +161,5 @@ def make_grid_filter(grid: Grid, to: Grid, axis: int, pixels: int) -> Filter | N
     step, shift = to.step[axis] / grid.step[axis], (to.first[axis] - grid.first[axis]) / grid.step[axis]
     if (step, shift) == (1, 0):
         return None
-    width, centres = math.ceil(step), shift + step * np.arange(math.ceil(pixels / to.step[axis]))[:, None]
-    places = np.floor(centres) + np.arange(1 - 2 * width, 1 + 2 * width)
-    weights = evaluate_cubic((places - centres) / width, CUBIC)
-    return Filter(
-        places[:, 0].astype(np.int32), (weights / weights.sum(1, keepdims=True)).astype(np.float32), step == 1
-    )
+    centres = shift + step * np.arange(math.ceil(pixels / to.step[axis]))
+    return make_shifting_filter(partial(evaluate_cubic, a=CUBIC), 2, centres, step)

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 import torch
 
-from image_core.color import ColorStats
+from image_core.arrays.color import ColorStats
 from image_core.errors import OutputError
 from image_core.options.upscale import UpscaleOptions
 from image_core.storage.sealed import read_sealed, write_sealed

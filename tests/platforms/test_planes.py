@@ -3,10 +3,11 @@
 import numpy as np
 import pytest
 
-from image_core.kernel import binding, expression
+from image_core.arrays import expression
+from image_core.arrays.expression import read_plane
+from image_core.arrays.filters import blur, read_area_mean, read_bicubic, stretch
+from image_core.kernel import binding
 from image_core.kernel.binding import Binding
-from image_core.kernel.expression import read_plane
-from image_core.kernel.resampling import blur, read_area_mean, read_bicubic, stretch
 from osediff_video.flow import warp
 from osediff_video.stages.interpolation import search
 from tests.support.kernels import HERE

@@ -4,15 +4,7 @@ import numpy as np
 import torch
 from torch.nn import functional as F
 
-from image_core.color import TONE_BLOCK_PX, fix_plane_colors
-from image_core.upscalers.arrays import fix_colors
-
-
-def fix_each_plane(result, reference, method, keeps_tones, stats=None):
-    """Do as `fix_colors` with the plain functions for single planes."""
-    for channel, change in enumerate(zip(*stats, strict=True) if stats else 3 * [(0.0, 1.0)]):
-        own, wanted = ((image[..., channel] + 1) * np.float32(127.5) for image in (result, reference))
-        result[..., channel] = fix_plane_colors(own, wanted, method, keeps_tones, change) / 127.5 - 1
+from image_core.arrays.color import TONE_BLOCK_PX, fix_colors
 
 
 def fix(images, references, method, keeps_tones=False, stats=None):

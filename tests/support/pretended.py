@@ -11,8 +11,9 @@ import contextlib
 import functools
 import sys
 import threading
+import time
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import Any, ClassVar
 
 import torch
 from torch import Tensor
@@ -25,12 +26,19 @@ COUNTS: collections.Counter[str] = collections.Counter()
 THREADS: set[int] = set()
 """Those that used the device."""
 
+CROSSED: list[tuple[str, int, str]] = []
+"""The direction and the number of elements of each transfer, and the line that asked."""
+
+OPERATION_S = 10e-6
+"""What launching an operation costs the host of a real GPU."""
+
 WAITS = ("item", "tolist", "__bool__", "__float__", "__int__", "__index__")
 
 MOVES = ("to", "cpu", "cuda", "copy_", "item", "tolist", "numpy", "__bool__", "__float__", "__int__", "__index__")
 INDEXING = ("__getitem__", "__setitem__", "index_select", "gather")
 """Real devices take indices of the CPU too."""
 
+PASSED = ("site-packages", "device/transfer.py", "arrays/placement.py")
 OURS = ("image_core", "osediff_video", "train/", "cli/")
 
 
@@ -38,10 +46,40 @@ class OnDevice(Tensor):
     """A tensor of the pretended device."""
 
 
+class HostClock(threading.local):
+    """Tell a thread's CPU time as on a real device: without the arithmetic, and with `OPERATION_S` for each launch."""
+
+    spared: ClassVar[collections.Counter[int]] = collections.Counter()
+    operations: ClassVar[collections.Counter[int]] = collections.Counter()
+    own = 0.0
+
+    def now(self) -> float:
+        return time.thread_time() - self.own
+
+    @contextlib.contextmanager
+    def paused(self) -> Iterator[None]:
+        began = self.now()
+        try:
+            yield
+        finally:
+            self.spare(self.now() - began)
+
+    def spare(self, seconds: float) -> None:
+        self.own += seconds
+        self.spared[threading.get_ident()] += seconds  # type: ignore[assignment]
+
+    def charge(self) -> None:
+        self.spare(-OPERATION_S)
+        self.operations[threading.get_ident()] += 1
+
+
+HOST_CLOCK = HostClock()
+
+
 class Stream:
     """A stream of the device: its copies are carried out when an event behind them is waited for."""
 
-    def __init__(self, *_: Any) -> None:
+    def __init__(self, *_: Any, **__: Any) -> None:
         self.copies: list[Callable[[], Any]] = []
         self.follows = False
 
@@ -69,6 +107,9 @@ CURRENT = threading.local()
 class Event:
     """A place in a stream."""
 
+    def __init__(self, **_: Any) -> None:
+        self.copies: list[Callable[[], Any]] = []
+
     def record(self, stream: Stream | None = None) -> None:
         stream = stream or current_stream()
         self.copies, stream.copies = stream.copies, []
@@ -76,7 +117,8 @@ class Event:
     def synchronize(self) -> None:
         COUNTS["wait " + asker()] += 1
         while self.copies:
-            self.copies.pop(0)()
+            with HOST_CLOCK.paused():
+                self.copies.pop(0)()
 
 
 def current_stream(*_: Any) -> Stream:
@@ -112,7 +154,16 @@ class Pretended(TorchFunctionMode):
         return place.type == self.kind
 
     def __torch_function__(self, func: Callable[..., Any], types: Any, args: Any = (), kwargs: Any = None) -> Any:
-        kwargs = dict(kwargs or {})
+        began = HOST_CLOCK.now()
+        result = self.route(func, args, dict(kwargs or {}))
+        if any(isinstance(tensor, OnDevice) for tensor in found((args, result))):
+            launches = bool(list(found(result))) or func is Tensor.__setitem__
+            HOST_CLOCK.spare(HOST_CLOCK.now() - began)
+            if launches:
+                HOST_CLOCK.charge()
+        return result
+
+    def route(self, func: Callable[..., Any], args: Any, kwargs: dict[str, Any]) -> Any:
         name = getattr(func, "__name__", "")
         if name == "__get__":
             name = getattr(getattr(func, "__self__", None), "__name__", "")
@@ -144,7 +195,7 @@ class Pretended(TorchFunctionMode):
                 kwargs["device"] = "cpu"
                 self.check(kwargs.get("dtype"))
                 if tensors or name in ("tensor", "as_tensor"):
-                    self.count("up")
+                    self.count("up", sum(tensor.numel() for tensor in tensors))
                 return wrapped(self.plain(func, args, kwargs))
             return self.plain(func, args, kwargs)
         if name == "_has_compatible_shallow_copy_type":  # asked by Module.to: then it gives parameters new data
@@ -152,10 +203,10 @@ class Pretended(TorchFunctionMode):
         if name == "numpy":
             raise TypeError(f"can't convert {self.device} device type tensor to numpy. Use Tensor.cpu() first")
         if name in WAITS:
-            self.count("down")
+            self.count("down", args[0].numel())
             return self.plain(func, args, kwargs)
         if name == "new_tensor":
-            self.count("up")
+            self.count("up", 1)
         if name == "nonzero":
             COUNTS["wait " + asker()] += 1
         if self.here(kwargs.get("device")):
@@ -166,7 +217,7 @@ class Pretended(TorchFunctionMode):
             if len(present) < len(tensors):
                 up, host = isinstance(args[0], OnDevice), args[1 if isinstance(args[0], OnDevice) else 0]
                 beside = (kwargs.get("non_blocking") or len(args) > 2) and hasattr(host, "is_pinned_here")
-                self.count("up" if up else "down", not beside)
+                self.count("up" if up else "down", host.numel(), not beside)
                 if beside and not up:
                     current_stream().copy(args[0], args[1], functools.partial(self.plain, func, args[:2], {}))
                     return args[0]
@@ -221,7 +272,7 @@ class Pretended(TorchFunctionMode):
             self.check(dtype or tensor.dtype)
         if was != goes:
             beside = goes and (kwargs.get("non_blocking") or flags[:1] == [True]) and hasattr(tensor, "is_pinned_here")
-            self.count("up" if goes else "down", not beside)
+            self.count("up" if goes else "down", tensor.numel(), not beside)
         copy = was != goes or bool(kwargs.get("copy")) or (len(flags) > 1 and flags[1])
         layout = kwargs.get("memory_format", torch.preserve_format)
         with torch._C.DisableTorchFunctionSubclass():
@@ -230,7 +281,8 @@ class Pretended(TorchFunctionMode):
             return tensor
         return wrapped(result) if goes else bare(result)
 
-    def count(self, direction: str, waits: bool = True) -> None:
+    def count(self, direction: str, elements: int, waits: bool = True) -> None:
+        CROSSED.append((direction, elements, asker()))
         COUNTS[f"{direction} {asker()}"] += 1
         COUNTS["wait " + asker()] += waits
 
@@ -284,7 +336,7 @@ def asker() -> str:
     frame = sys._getframe(1)
     while frame is not None:
         name = frame.f_code.co_filename
-        if any(part in name for part in OURS) and "/tests/" not in name and "site-packages" not in name:
+        if any(part in name for part in OURS) and "/tests/" not in name and not any(part in name for part in PASSED):
             return f"{'/'.join(name.split('/')[-2:])}:{frame.f_lineno}"
         frame = frame.f_back
     return "elsewhere"

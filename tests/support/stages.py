@@ -4,7 +4,7 @@ from dataclasses import replace
 from fractions import Fraction
 from types import SimpleNamespace
 
-from image_core.color import ColorStats
+from image_core.arrays.color import ColorStats
 from image_core.images import with_depth
 from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.interface import BlendProfile

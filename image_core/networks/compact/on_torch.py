@@ -1,17 +1,22 @@
 """Run the compact network with torch, on any device. This is the reference for the other engines."""
 
 from collections.abc import Callable
+from functools import partial
+from typing import Any
 
-import numpy as np
 import torch
 from torch import Tensor
 
-from image_core.device.transfer import upload_flat
-from image_core.images import check_finite
+from image_core.arrays.placement import get_device, move, to_host
+from image_core.device.graphs import Replayed
+from image_core.device.transfer import check_result
 from image_core.networks.compact import step
-from image_core.networks.compact.doubler import Doubled, Floats, FrameInput, Neighbour, in_tiles
+from image_core.networks.compact.doubler import Doubled, Floats, FrameInput, in_tiles
 from image_core.networks.compact.network import CompactNetwork
+from image_core.networks.compact.shape import CompactShape
 from image_core.networks.compact.weights import CompactWeights
+
+NO_NEIGHBOUR = None, None, None
 
 
 def build_network(weights: CompactWeights, device: str = "cpu", dtype: str = "float32") -> CompactNetwork:
@@ -28,38 +33,43 @@ class TorchDoubler:
     def __init__(self, network: CompactNetwork) -> None:
         self.network = network
         self.convolutions: step.Network = lambda features: network(features.to(next(network.parameters()))).float()
+        self.graphs: dict[tuple[float, int | None], Replayed] = {}
 
-    @torch.inference_mode()
     def __call__(self, frame: FrameInput, tile_px: int | None = None) -> Doubled:
-        shape, there = self.network.shape, self.upload_planes(frame)
+        device = next(self.network.parameters()).device
+        planes = frame.luma, frame.chroma, *(frame.previous or NO_NEIGHBOUR), *(frame.following or NO_NEIGHBOUR)
+        double: Callable[..., Tensor] = partial(
+            double_planes, self.convolutions, self.network.shape, frame.temporal_bias, tile_px
+        )
+        if all(plane is not None for plane in planes):  # a still, or an end of a scene, is not worth a graph
+            double = self.graphs.setdefault((frame.temporal_bias, tile_px), Replayed(double, self.network.parameters()))
+        with torch.inference_mode():
+            packed = double(
+                *(None if one is None else move(one, device).reshape(1, -1, *one.shape[-2:]) for one in planes)
+            )
+        check_result(packed[None])
+        # the copy is an ordinary tensor, which later steps may change in place
+        result: Any = packed.clone() if get_device(frame.luma) else to_host(packed)
+        height, width = frame.luma.shape
+        return result[:4].reshape(2 * height, 2 * width), result[4:]
 
-        def warp(neighbour: Neighbour | None, plane: Floats | None) -> Tensor | None:
-            return step.warp(there[id(plane)], there[id(neighbour.flow)]) if neighbour and plane is not None else None
 
-        def convolve(features: Tensor) -> Tensor:
-            return in_tiles(self.convolutions, features, torch.empty_like, tile_px, shape.reach)
+def double_planes(
+    network: step.Network, shape: CompactShape, temporal_bias: float, tile_px: int | None, *planes: Any
+) -> Tensor:
+    """Return the new luma and chroma as one tensor, (6, H, W). planes: the frame's, then each `Neighbour`'s."""
 
-        neighbours = frame.previous, frame.following
-        previous, following = (warp(one, one.luma) if one else None for one in neighbours)
-        before, after = (warp(one, one.chroma) if one and shape.restoration else None for one in neighbours)
-        planes = (there[id(frame.luma)], there[id(frame.chroma)])
-        chromas = (before, after) if shape.restoration else None
-        made = step.double(convolve, *planes, previous, following, frame.temporal_bias, chromas)
-        packed = check_finite(torch.cat([plane.flatten() for plane in made]).cpu().numpy())
-        luma, chroma = np.split(packed, [made[0].numel()])
-        result = luma.reshape(made[0].shape[2:]), chroma.reshape(made[1].shape[1:])
-        frame.buffers["state"] = list(zip(result, made, strict=True))
-        return result
+    def warp(luma: Any, flow: Any, chroma: Any) -> list[Tensor | None]:
+        return [None if one is None else step.warp(one, flow) for one in (luma, chroma if shape.restoration else None)]
 
-    def upload_planes(self, frame: FrameInput) -> dict[int, Tensor]:
-        """Return each plane on the device, by the identity of its array. The last result is still there."""
-        there = {id(array): tensor for array, tensor in frame.buffers.get("state", ())}
-        planes = frame.luma, frame.chroma, *(frame.previous or ()), *(frame.following or ())
-        missing = [plane for plane in planes if plane is not None and id(plane) not in there]
-        packed = upload_flat(missing, next(self.network.parameters()).device)
-        for plane, part in zip(missing, packed.split([plane.size for plane in missing]), strict=True):
-            there[id(plane)] = part.reshape(1, -1, *plane.shape[-2:])
-        return there
+    def convolve(features: Tensor) -> Tensor:
+        return in_tiles(network, features, torch.empty_like, tile_px, shape.reach)
+
+    previous, before = warp(*planes[2:5])
+    following, after = warp(*planes[5:])
+    chromas = (before, after) if shape.restoration else None
+    luma, chroma = step.double(convolve, planes[0], planes[1], previous, following, temporal_bias, chromas)
+    return torch.cat([luma.reshape(4, *chroma.shape[2:]), chroma[0]])
 
 
 def wrap_for_arrays(network: step.Network) -> Callable[[Floats], Floats]:

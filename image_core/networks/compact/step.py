@@ -11,6 +11,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from image_core.arrays import on_torch
 from image_core.networks.compact.shape import FEATURES
 
 LUMA_GAIN, CHROMA_GAIN = 8, 4
@@ -159,8 +160,5 @@ def bicubic(planes: Tensor) -> Tensor:
 
 def warp(plane: Tensor, flow: Tensor) -> Tensor:
     """Sample planes, (B, C, H, W), bicubically along a flow, (B, 2, h, w), with one vector for each cell."""
-    height, width = plane.shape[2:]
-    right, down = F.interpolate(flow, (height, width), mode="nearest-exact").unbind(1)
-    columns, rows = (torch.arange(size, device=plane.device) + 0.5 for size in (width, height))
-    places = columns / width + right / flow.shape[3], rows[:, None] / height + down / flow.shape[2]
-    return F.grid_sample(plane, 2 * torch.stack(places, -1) - 1, "bicubic", "border", align_corners=False)
+    right, down = F.interpolate(flow, plane.shape[2:], mode="nearest-exact").unbind(1)
+    return on_torch.warp(plane, right * (plane.shape[3] / flow.shape[3]), down * (plane.shape[2] / flow.shape[2]))

@@ -15,9 +15,8 @@ RealSR it is -1.2.
 
 import numpy as np
 
-from image_core.color import smooth_plane
+from image_core.arrays.color import smooth_plane
 from image_core.images import ImageArray, Values, compute_luma, peak
-from image_core.kernel.resampling import stretch_mask
 from image_core.options.upscale import UpscaleOptions
 
 WINDOW_PX = 17
@@ -38,11 +37,9 @@ def measure_degradation_of_image(image: ImageArray) -> Values:
     return measure_degradation(compute_luma(image) * np.float32(255 / peak(image)))
 
 
-def map_strength(image: ImageArray, size: tuple[int, int], options: UpscaleOptions) -> Values | float:
-    """Return the share of a model's result at the output's size: the strength, times the degradation if adaptive."""
-    if not options.adaptive:
-        return options.strength
-    return np.float32(options.strength) * stretch_mask(measure_degradation_of_image(image), size)
+def map_strength(image: ImageArray, options: UpscaleOptions) -> Values | float:
+    """Return the share of a model's result: the strength, times the degradation of each pixel if adaptive."""
+    return np.float32(options.strength) * measure_degradation_of_image(image) if options.adaptive else options.strength
 
 
 def average_window(plane: Values) -> Values:

@@ -3,19 +3,22 @@
 Text is letters of up to 8 pixels, faces are upright and 6 to 16 pixels across. train/small_networks trains both.
 """
 
-from functools import cache
+from collections.abc import Callable
+from functools import cache, partial
 from itertools import pairwise
+from operator import add
 from pathlib import Path
 from typing import Any, NamedTuple
 
 import numpy as np
-from numpy.typing import NDArray
 from safetensors.numpy import load_file
 
+from image_core.arrays.expression import read_plane
+from image_core.arrays.filters import resample_bicubic, stretch_mask
+from image_core.arrays.placement import Device, get_device, get_namespace, move, pad_edge, stack
 from image_core.images import ImageArray, Values, compute_luma, peak
 from image_core.kernel.array_layers import ArrayConv
 from image_core.kernel.binding import Binding
-from image_core.kernel.resampling import resample_bicubic, stretch_mask
 from image_core.kernel.usable import shared_binding
 
 CELL_PX, WIDTH, FAINT = 4, 16, 0.03
@@ -50,19 +53,19 @@ FACE_ZOOMS = (1, 0.7, 0.5, 0.35)
 
 def find_fragile_detail(image: ImageArray) -> Values:
     """Return how much of a model's result to take back: (H/4, W/4), rounded up, from 0 to 1."""
-    return np.maximum((1 - LEFT_ON_TEXT) * find_text(image), (1 - LEFT_ON_FACES) * find_faces(image))
+    return get_namespace(image).maximum((1 - LEFT_ON_TEXT) * find_text(image), (1 - LEFT_ON_FACES) * find_faces(image))
 
 
 def find_text(image: ImageArray) -> Values:
     """Return where an image has small text: (H/4, W/4), rounded up, from 0 to 1."""
     odds = compute_log_odds(TEXT, extract_features(compute_luma(normalize(image))))
-    return scale_scores(TEXT, 0.5 + 0.5 * np.tanh(odds / 2))
+    return scale_scores(TEXT, 0.5 + 0.5 * get_namespace(odds).tanh(odds / 2))
 
 
 def find_faces(image: ImageArray) -> Values:
     """Do the same for small faces."""
     odds = compute_log_odds(FACES, extract_face_features(normalize(image)))
-    return scale_scores(FACES, combine_neighbours(odds, np.maximum))
+    return scale_scores(FACES, combine_neighbours(odds, get_namespace(odds).maximum))
 
 
 def find_larger_faces(image: ImageArray) -> Values:
@@ -86,7 +89,7 @@ def find_larger_faces(image: ImageArray) -> Values:
 def extract_features(luma: Values, *others: Values) -> Values:
     """Return a network's input, (H, W, planes). luma: in [-1, 1]. Pale print looks like black on white in it."""
     detail = luma - average_nearby(luma)
-    return np.dstack([detail / (average_nearby(np.abs(detail)) + FAINT), *others])
+    return stack([detail / (average_nearby(abs(detail)) + FAINT), *others], -1)
 
 
 def extract_face_features(values: Values) -> Values:
@@ -100,34 +103,39 @@ def scale_scores(detector: Detector, scores: Any) -> Values:
 
 
 def normalize(image: ImageArray) -> Values:
-    padded: NDArray[Any] = np.pad(image, [(0, -side % CELL_PX) for side in image.shape[:2]] + [(0, 0)], "edge")
-    return np.multiply(padded, 2 / peak(image), dtype=np.float32) - 1
+    values = (read_plane(image.reshape(len(image), -1)) * (2 / peak(image)) - 1).compute().reshape(image.shape)
+    return pad_edge(pad_edge(values, 0, 0, -len(image) % CELL_PX), 1, 0, -image.shape[1] % CELL_PX)
 
 
 def compute_log_odds(detector: Detector, features: Values) -> Values:
-    strokes, letters, *lines, odds = load_layers(detector, shared_binding())
-    found = letters(np.maximum(strokes(features), 0))
+    strokes, letters, *lines, odds = load_layers(detector, shared_binding(), get_device(features))
+    found = letters(strokes(features).clip(0))
     for layer in lines:
-        layer(np.maximum(found, 0), into=found)
-    return odds(np.maximum(found, 0))[..., 0]
+        layer(found.clip(0), into=found)
+    return odds(found.clip(0))[..., 0]
 
 
 @cache
-def load_layers(detector: Detector, binding: Binding | None) -> list[ArrayConv]:
-    state = {key: value.astype(np.float32) for key, value in load_file(detector.weights).items()}
+def load_layers(detector: Detector, binding: Binding | None, device: Device = None) -> list[Any]:
+    state = {key: move(value.astype(np.float32), device) for key, value in load_file(detector.weights).items()}
     lines = {f"lines.{number}": (1, reach) for number, reach in enumerate(detector.reaches)}
     steps = {"strokes": (2, 1), "letters": (2, 1), **lines, "odds": (1, 1)}
-    return [ArrayConv(binding, state[f"{name}.weight"], state[f"{name}.bias"], *steps[name]) for name in steps]
+    layers = [(state[f"{name}.weight"], state[f"{name}.bias"], *steps[name]) for name in steps]
+    if device is None:
+        return [ArrayConv(binding, *layer) for layer in layers]
+    from image_core.arrays.on_torch import convolve
+
+    return [partial(convolve, *layer) for layer in layers]
 
 
 def average_nearby(plane: Values) -> Values:
     """Return the mean over three by three cells around each pixel."""
     rows = plane.reshape(-1, CELL_PX, plane.shape[1]).sum(1)
     cells = sum(rows[:, column::CELL_PX] for column in range(CELL_PX))
-    return stretch_mask(combine_neighbours(cells, np.add) / np.float32(9 * CELL_PX**2), plane.shape)
+    return stretch_mask(combine_neighbours(cells, add) / np.float32(9 * CELL_PX**2), plane.shape)
 
 
-def combine_neighbours(cells: Any, combine: np.ufunc) -> Values:
-    padded = np.pad(cells, 1, "edge")
+def combine_neighbours(cells: Any, combine: Callable[[Any, Any], Any]) -> Values:
+    padded = pad_edge(pad_edge(cells, 0, 1, 1), 1, 1, 1)
     rows = combine(combine(padded[:-2], padded[1:-1]), padded[2:])
     return combine(combine(rows[:, :-2], rows[:, 1:-1]), rows[:, 2:])

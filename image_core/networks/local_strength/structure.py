@@ -2,8 +2,8 @@
 
 import numpy as np
 
+from image_core.arrays.filters import blur, resample_bicubic
 from image_core.images import ImageArray, Values, compute_luma, peak
-from image_core.kernel.resampling import blur, resample_bicubic
 
 NOISY = (0.15, 0.6)
 """Over this range of its amount of noise, an image goes from clean to noisy."""

@@ -7,8 +7,8 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.kernel.expression import read_plane
-from image_core.kernel.resampling import read_area_mean
+from image_core.arrays.expression import read_plane
+from image_core.arrays.filters import read_area_mean
 
 Luma = NDArray[np.uint8]
 Blocks = NDArray[np.float32]

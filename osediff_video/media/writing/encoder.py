@@ -43,7 +43,7 @@ from osediff_video.media.writing.tags import (
 from osediff_video.media.writing.tv_limits import plan_tv_limits
 from osediff_video.media.yuv import Repacker, depth_of, has_alpha, on_grid, planar_format, sampling_of
 from osediff_video.options.encoding import HARDWARE_CRF, Encoding
-from osediff_video.types import ColorTags, Frame, Light, Remark, VideoInfo
+from osediff_video.types import ColorTags, Frame, Light, Planes, Remark, VideoInfo
 from osediff_video.types.color import BT709, PQ, RGB
 from osediff_video.types.planes import LEFT, TOP_LEFT
 
@@ -116,6 +116,21 @@ class EncoderPlan:
         color = self.source_color or self.color
         image = convert_picture(rgb_of(frame), frame.alpha, color, background, keeps_color=not self.is_tone_mapped)
         return Frame(image, frame.pts, frame.duration, frame.alpha)
+
+    def round_planes(self, frame: Frame) -> Planes | None:
+        """Return the planes that are encoded, where the frame is; None if they have to be made of RGB."""
+        is_transparent = frame.alpha is not None
+        if (
+            self.is_tone_mapped
+            or (is_transparent and not self.alpha)
+            or planar_format(self.pix_fmt, is_transparent) is None
+        ):
+            return None
+        return self.convert_to_planes(frame)
+
+    def convert_to_planes(self, frame: Frame) -> Planes:
+        sampling = sampling_of(self.pix_fmt) or (2, 2)
+        return planes_of(frame, depth_of(self.pix_fmt), self.color, sampling, on_grid(self.siting, sampling))
 
     @property
     def intermediate(self) -> EncoderPlan:
@@ -304,8 +319,7 @@ class Encoder:
         alpha = frame.alpha if plan.alpha else None
         if planar_format(plan.pix_fmt, alpha is not None) is None:
             return self.convert.from_rgb(rgb_of(frame), plan.pix_fmt, alpha)
-        sampling = sampling_of(plan.pix_fmt) or (2, 2)
-        planes = planes_of(frame, depth_of(plan.pix_fmt), plan.color, sampling, on_grid(plan.siting, sampling))
+        planes = plan.convert_to_planes(frame)
         return self.repacker.frame(planes, plan.pix_fmt, alpha if has_alpha(plan.pix_fmt) else None)
 
     def encode(self, frame: Frame) -> list[Packet]:

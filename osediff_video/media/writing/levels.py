@@ -6,7 +6,7 @@ from typing import cast
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.kernel.resampling import read_area_mean
+from image_core.arrays.filters import read_area_mean
 from osediff_video.color.curves import Curves
 from osediff_video.types import ColorTags, Frame
 from osediff_video.types.color import BT709, FULL_RGB

@@ -2,12 +2,12 @@
 
 from dataclasses import replace
 
-import cv2
 import numpy as np
 
+from image_core.arrays.expression import read_plane, sum_weighted
+from image_core.arrays.filters import stretch
+from image_core.arrays.placement import get_device, stack, to_host
 from image_core.images import with_depth
-from image_core.kernel.expression import sum_weighted
-from image_core.kernel.resampling import stretch
 from osediff_video.images.grey import keep_grey
 from osediff_video.media.writing.dither import dithered
 from osediff_video.types import ColorTags, Frame, ImageArray, Planes
@@ -17,25 +17,27 @@ ROUNDING = 2 / 255
 
 
 def rgb_of(frame: Frame) -> ImageArray:
-    """Return the RGB image of an upscaled frame."""
+    """Return the RGB image of an upscaled frame, where that is."""
+    image = Frame(pixels=frame.rounded).rgb
     if frame.original is frame.pixels:
-        return frame.image
-    return keep_grey(with_depth(frame.source.image, frame.image.dtype), frame.image)
+        return image
+    return keep_grey(with_depth(frame.source.image, np.uint8 if image.itemsize == 1 else np.uint16), image)
 
 
 def planes_of(
     frame: Frame, bit_depth: int, color: ColorTags, subsampling: tuple[int, int], siting: tuple[float, float]
 ) -> Planes:
     """Return the planes of an upscaled frame in this description; those that it has do not go through RGB."""
-    if bit_depth == 8 and (frame.planes.y if frame.planes else frame.image).dtype == np.uint16:
+    own = frame.rounded
+    if bit_depth == 8 and (own.y if isinstance(own, Planes) else own).itemsize == 2:
         return dithered(planes_of(frame, 16, color, subsampling, siting))
     original = frame.original if isinstance(frame.original, Planes) else None
-    if frame.planes is None:
+    if not isinstance(own, Planes):
         planes = Planes.from_rgb(rgb_of(frame), bit_depth, color, subsampling, siting)
         return with_excess(planes, original) if original else planes
-    planes = frame.planes.converted(bit_depth, color, subsampling, siting)
+    planes = own.converted(bit_depth, color, subsampling, siting)
     if original and is_neutral(original):
-        neutral = np.full_like(planes.u, 1 << bit_depth - 1)
+        neutral = (read_plane(planes.u) * 0 + (1 << bit_depth - 1)).compute(bit_depth)
         return replace(planes, u=neutral, v=neutral)
     return planes
 
@@ -46,8 +48,9 @@ def is_neutral(planes: Planes) -> bool:
 
 def with_excess(planes: Planes, original: Planes) -> Planes:
     """Add back, plainly upscaled, what was clipped when `original` became RGB: super-white, sub-black, vivid colour."""
-    excess = [channel - np.clip(channel, 0, 1) for channel in original.unclipped_rgb()]
-    if all(cv2.norm(channel, cv2.NORM_INF) <= ROUNDING for channel in excess):
+    rgb = stack(original.moved(get_device(planes.y)).unclipped_rgb())
+    excess = rgb - rgb.clip(0, 1)
+    if to_host(abs(excess).max()[None]) <= ROUNDING:
         return planes
     restored = []
     for plane, row in zip((planes.y, planes.u, planes.v), planes.color.coding(planes.bit_depth), strict=False):

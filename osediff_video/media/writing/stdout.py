@@ -13,6 +13,9 @@ from osediff_video.types import Frame
 
 MUXER = {"matroska": "matroska", "nut": "nut", "y4m": "yuv4mpegpipe"}
 
+BUFFER_BYTES = 1 << 22
+"""Each full buffer is a call into Python, which has to wait for the other threads."""
+
 
 class PipeOut:
     """Give FFmpeg standard output to write to; everything else printed there goes elsewhere."""
@@ -43,7 +46,9 @@ def write_pipe(
     muxer = MUXER[pipe_format]
     pipe = PipeOut()
     try:
-        with av.open(pipe, "w", format=muxer, container_options=EXTENDED.get(muxer, {})) as container:
+        with av.open(
+            pipe, "w", format=muxer, container_options=EXTENDED.get(muxer, {}), buffer_size=BUFFER_BYTES
+        ) as container:
             encoder = Encoder(add_video(container, plan), plan)
             for count, frame in enumerate(frames, 1):
                 before_s = pipe.waited_s

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
+from image_core.arrays.placement import to_host
 from image_core.images import ImageArray, Values, to_eight_bit
 from osediff_video.flow.matching import match_frames
 from osediff_video.stage import Stage
@@ -55,7 +56,7 @@ class Faces(Stage):
         yield from group
 
     def find_faces(self, frame: Frame) -> Tracked:
-        image = to_eight_bit(frame.rgb)
+        image = to_eight_bit(to_host(frame.rgb))
         strength = self.get_strength(frame)
         down, across = (new / old for new, old in zip(frame.size, frame.source.size, strict=True))
         found = self.detect(image, self.source_aspect * down / across, down) if strength else []

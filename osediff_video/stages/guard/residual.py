@@ -12,8 +12,8 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.kernel.expression import Expression, Filter, read_plane, sum_weighted
-from image_core.kernel.resampling import evaluate_lanczos, make_centred_filter, stretch
+from image_core.arrays.expression import Expression, Filter, read_plane, sum_weighted
+from image_core.arrays.filters import evaluate_lanczos, make_centred_filter, stretch
 from osediff_video.planes.yuv import Floats, resize_plane
 
 FOUND, FOUND_ALONE, FOLLOWED = 3.3, 5.6, 1.1

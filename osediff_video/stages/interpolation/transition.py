@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import numpy as np
 
+from image_core.arrays.expression import read_plane
 from image_core.images import get_white, with_depth
-from image_core.kernel.expression import read_plane
 from osediff_video.planes.yuv import get_units, read_yuv, resize_plane
 from osediff_video.stages.interpolation.curves import Curve, bend_layers
 from osediff_video.stages.interpolation.exposure import Exposure, fit_exposure

@@ -9,8 +9,11 @@ from typing import Any
 import cv2
 import numpy as np
 
+from image_core.arrays.expression import read_plane
+from image_core.arrays.placement import get_device, make_contiguous, make_zeros, move, move_together
 from image_core.networks.compact.doubler import Doubled, FrameInput
 from osediff_video.flow.regions import convert_to_samples, find_disjoint_regions
+from osediff_video.opencv import resize
 from osediff_video.planes.yuv import resize_plane
 
 TILE_PX = 4
@@ -34,26 +37,32 @@ def remove_patterns(source: FrameInput, doubled: Doubled, deblur: float) -> Doub
     luma, made = source.luma, doubled[0]
     tiles, gain = (len(luma) // TILE_PX, luma.shape[1] // TILE_PX), GAIN * (1 + 2 * deblur)
     # a checkerboard cancels in a pair of lines, and so justifies nothing
-    in_rows = measure_steps(luma[::2] + luma[1::2], 1, tiles) / 2
-    in_columns = measure_steps(luma[:, ::2] + luma[:, 1::2], 0, tiles) / 2
-    across = measure_steps(made[1::4], 1, tiles) / (gain * in_rows + RIPPLE * in_columns + MARGIN)
-    down = measure_steps(made[:, 1::4], 0, tiles) / (gain * in_columns + RIPPLE * in_rows + MARGIN)
+    lines = (luma[::2] + luma[1::2], 1), (luma[:, ::2] + luma[:, 1::2], 0), (made[1::4], 1), (made[:, 1::4], 0)
+    steps = move_together([resize_plane(measure_steps(*one), tiles) for one in lines], None)
+    in_rows, in_columns, across, down = (cv2.blur(one, (3, 3), borderType=cv2.BORDER_REPLICATE) for one in steps)
+    in_rows /= 2
+    in_columns /= 2
+    across /= gain * in_rows + RIPPLE * in_columns + MARGIN
+    down /= gain * in_columns + RIPPLE * in_rows + MARGIN
     share = (across.clip(1, None) + down.clip(1, None) - 2).clip(0, 1)
     if not (share > 0).any():
         return doubled
-    doubled = made.view(), doubled[1].view()  # an engine would take the same arrays for unchanged
-    for window in find_disjoint_regions(share > 0, FILTER_TILES):
+    # on a GPU, many small calls take longer than one for the whole frame
+    windows = (
+        [np.s_[0 : tiles[0], 0 : tiles[1]]] if get_device(made) else find_disjoint_regions(share > 0, FILTER_TILES)
+    )
+    for window in windows:
+        shares = move(share[window], get_device(made))
         for result, plane in zip((doubled[0], *doubled[1]), (luma, *source.chroma), strict=True):
             part, own = (one[convert_to_samples(window, len(one) // tiles[0], one.shape)] for one in (result, plane))
-            plain = cv2.resize(own, part.shape[::-1], interpolation=cv2.INTER_CUBIC)
-            part += cv2.resize(share[window], part.shape[::-1]) * (plain - part)
+            part += resize(shares, part.shape) * (resize(own, part.shape, "bicubic") - part)
     return doubled
 
 
-def measure_steps(lines: Any, axis: int, tiles: tuple[int, int]) -> Any:
-    """Return the mean absolute difference of neighbouring samples around each tile."""
-    lines, steps = lines if axis else np.ascontiguousarray(lines), np.empty(lines.shape, np.float32)
-    steps[-1] = steps[:, -1] = 0
+def measure_steps(lines: Any, axis: int) -> Any:
+    """Return the absolute difference of each sample from the next along an axis."""
+    steps = make_zeros(lines.shape, "float32", get_device(lines))
     earlier, later = (np.s_[:, :-1], np.s_[:, 1:]) if axis else (np.s_[:-1], np.s_[1:])
-    cv2.absdiff(lines[earlier], lines[later], steps[earlier])
-    return cv2.blur(resize_plane(steps, tiles), (3, 3), borderType=cv2.BORDER_REPLICATE)
+    lines = lines if axis else make_contiguous(lines)
+    abs(read_plane(lines[earlier]) - lines[later]).compute(out=steps[earlier])
+    return steps

@@ -4,6 +4,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any
 
+from image_core.arrays.placement import copy_array, get_device, move
 from image_core.networks.compact.doubler import Doubled, FrameInput, Neighbour
 from osediff_video.flow.regions import Enclosure
 
@@ -20,13 +21,15 @@ def double_regions(
     """Compute each region alone; on a GPU, which compiles or tunes for each new shape, the whole frame once."""
     if not regions:
         return last
-    result = last[0].copy(), last[1].copy()  # a later stage may still read the previous result
+    result = tuple(
+        move(copy_array(plane), get_device(frame.luma)) for plane in last
+    )  # a later stage may still read the previous result
     everything = double(frame) if is_on_gpu else None
     for outer, inner in regions:
         rows, columns = (slice(a.start - b.start, a.stop - b.start) for a, b in zip(inner, outer, strict=True))
         for whole, part, side in zip(result, everything or double(crop_input(frame, outer)), (4, 2), strict=True):
             whole[index_cells(inner, side)] = part[index_cells(inner if is_on_gpu else (rows, columns), side)]
-    return result
+    return result[0], result[1]
 
 
 def crop_input(frame: FrameInput, cells: Cells) -> FrameInput:

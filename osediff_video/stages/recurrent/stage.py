@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, NamedTuple
 
+from image_core.arrays.placement import get_device
 from image_core.errors import NotFiniteError
 from image_core.networks.compact.doubler import Doubled, Floats, FrameInput, Neighbour
 from image_core.options.controls import given_controls
@@ -94,8 +95,13 @@ class Restore(Stage):
 
     def pair_with_next(self, frames: Iterator[Frame]) -> Iterator[tuple[Input, Input | None]]:
         """Yield each frame with the next one that does not repeat it."""
-        for now, later in look_ahead(map(read_input, frames), self.lookahead):
+        for now, later in look_ahead(map(self.read_input, frames), self.lookahead):
             yield now, next((one for one in later if not one.movement.is_repeated), later[-1] if later else None)
+
+    def read_input(self, frame: Frame) -> Input:
+        planes = get_planes(frame)
+        placed = planes.moved(self.model.find_array_device(self.size))
+        return Input(frame, get_movement(frame), planes, *convert_for_network(placed))
 
     def choose_model(self, frame: Frame) -> CompactUpscaler:
         return get_first_stage(self.scenes.at(frame).upscaler) or self.model
@@ -140,13 +146,10 @@ class Restore(Stage):
 
     def make_frame(self, source: Input, doubled: Doubled | None, is_repeated: bool) -> Frame:
         frame, grid = source.frame, place_on_output(source.planes, self.size, self.siting)
-        picture = Picture(source.planes, doubled, grid, self.choose_model(frame), frame.planes is None)
+        picture = Picture(
+            source.planes, doubled, grid, self.choose_model(frame), frame.planes is None, get_device(source.luma)
+        )
         return replace(frame, pixels=picture).with_side(Movement(source.movement.is_identical, is_repeated))
-
-
-def read_input(frame: Frame) -> Input:
-    planes = get_planes(frame)
-    return Input(frame, get_movement(frame), planes, *convert_for_network(planes))
 
 
 def compute_temporal_bias(options: VideoOptions) -> float:

@@ -14,9 +14,9 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.arrays.expression import read_plane, sum_weighted
+from image_core.arrays.filters import read_area_mean, stretch
 from image_core.images import Values
-from image_core.kernel.expression import read_plane, sum_weighted
-from image_core.kernel.resampling import read_area_mean, stretch
 from image_core.upscalers.added_detail import ramp
 from osediff_video.flow.windows import slide_frames
 from osediff_video.planes.picture import get_planes, get_unit

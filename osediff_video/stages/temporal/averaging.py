@@ -9,9 +9,9 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
+from image_core.arrays.expression import Expression, read_plane
+from image_core.arrays.filters import stretch
 from image_core.images import Values
-from image_core.kernel.expression import Expression, read_plane
-from image_core.kernel.resampling import stretch
 from osediff_video.flow.warp import Flow, resize_to_blocks, warp, warp_blocks
 from osediff_video.stages.temporal.links import Link, Links
 

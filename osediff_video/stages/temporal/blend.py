@@ -7,13 +7,15 @@ from typing import Any
 import cv2
 import numpy as np
 
+from image_core.arrays.expression import read_plane
+from image_core.arrays.filters import stretch
+from image_core.arrays.placement import gather, move_together
 from image_core.images import with_depth
-from image_core.kernel.expression import read_plane
-from image_core.kernel.resampling import stretch
 from image_core.upscalers.arrays import restore_tones
 from image_core.upscalers.interface import BlendProfile
 from osediff_video.flow.matching import SQUARE, Match
 from osediff_video.flow.warp import measure_length, resize_to_blocks, warp, warp_blocks
+from osediff_video.opencv import resize
 from osediff_video.options.video import VideoOptions
 from osediff_video.planes.picture import Picture
 from osediff_video.planes.yuv import Floats, resize_plane
@@ -124,10 +126,10 @@ def blend_plane(own: Floats, previous: Floats, match: Match, profile: BlendProfi
     weight = cv2.blur(match.confidence, (3, 3))
     change = warp_blocks(previous, resize_to_blocks([*cv2.split(match.flow), np.ones_like(weight)], own.shape), own)
     cells = [-(-side // LIGHT_PX) for side in weight.shape]
-    lag = cv2.resize(change, weight.shape[::-1])
+    lag, reduced = move_together([resize(plane, weight.shape) for plane in gather(change, own)], None)
     light = resize_plane(weight * lag, cells) / (resize_plane(weight, cells) + 1e-3)
     excess = stretch(light - light.clip(-LIGHT_LIMIT, LIGHT_LIMIT), own.shape)
-    weight = drop_vanished(weight, lag, cv2.resize(own, weight.shape[::-1]))
+    weight = drop_vanished(weight, lag, reduced)
     if profile.holds_still:
         weight = np.minimum(weight, limit_lag(lag))
     # a weight for each block would show as a grid

@@ -11,8 +11,8 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from image_core.kernel.expression import Expression, read_plane
-from image_core.kernel.resampling import blur, read_box_mean, stretch
+from image_core.arrays.expression import Expression, read_plane
+from image_core.arrays.filters import blur, read_box_mean, stretch
 from osediff_video.flow.estimate import count_flow_threads
 from osediff_video.flow.warp import resize_to_blocks, warp_blocks
 from osediff_video.planes.picture import Picture
@@ -113,7 +113,7 @@ def upsample_content(picture: Picture, share: Floats | None = None) -> Iterator[
 
 
 def measure_energy(detail: Floats, size: Sequence[int]) -> Floats:
-    return read_box_mean(resize_plane(np.abs(detail), size), WINDOW_PX).compute()
+    return read_box_mean(resize_plane(abs(detail), size), WINDOW_PX).compute()
 
 
 def cross_fade(between: Between) -> list[list[Floats]]:

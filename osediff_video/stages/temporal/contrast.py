@@ -6,9 +6,9 @@ from itertools import pairwise
 
 import numpy as np
 
+from image_core.arrays.expression import Expression, Filter, read_plane
+from image_core.arrays.filters import blur, make_centred_filter, make_gaussian, pick_rows, read_area_mean, stretch
 from image_core.images import Values
-from image_core.kernel.expression import Expression, Filter, read_plane
-from image_core.kernel.resampling import blur, make_centred_filter, make_gaussian, pick_rows, read_area_mean, stretch
 
 ROW_STEP = 2
 """Energy is measured on every second row, to save time. With every third, horizontal edges flicker."""
@@ -56,7 +56,7 @@ def restore_contrast(plane: Values, sigmas: Sequence[float], wanted: Sequence[Va
     boosts = [compute_boost(*pair) for pair in zip(measure_energy(plane, sigmas), wanted, strict=True)]
     # the sum of each band times its boost, arranged so that each Gaussian is computed once
     result = stretch(1 + boosts[0], plane.shape) * plane
-    for sigma, (finer, coarser) in zip(sigmas, pairwise([*boosts, np.zeros_like(boosts[0])]), strict=True):
+    for sigma, (finer, coarser) in zip(sigmas, pairwise([*boosts, 0 * boosts[0]]), strict=True):
         result += blur(plane, sigma, sigma) * stretch(coarser - finer, plane.shape)
     return result
 
@@ -65,4 +65,4 @@ def compute_boost(energy: Values, wanted: Values) -> Values:
     """Return how much of a band to add."""
     present, target = (blur(one, WINDOW_CELLS, WINDOW_CELLS).compute() for one in (energy, wanted))
     ratio = (target + FAINT_ENERGY) / (present + FAINT_ENERGY)
-    return OVERSHOOT * (np.sqrt(ratio.clip(MIN_GAIN**2, MAX_GAIN**2)) - 1)
+    return OVERSHOOT * (ratio.clip(MIN_GAIN**2, MAX_GAIN**2) ** 0.5 - 1)

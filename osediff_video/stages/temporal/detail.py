@@ -7,9 +7,9 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.arrays.expression import read_plane
+from image_core.arrays.filters import blur, read_area_mean, stretch
 from image_core.images import Values, with_depth
-from image_core.kernel.expression import read_plane
-from image_core.kernel.resampling import blur, read_area_mean, stretch
 from image_core.upscalers.arrays import restore_tones
 from osediff_video.planes.picture import Picture, get_unit, locate_plane
 from osediff_video.shots.overrides import SceneOverrides
@@ -37,7 +37,7 @@ class SplitResult:
         self.picture: Picture = frame.side[Picture]
         self.planes = self.picture.convert_result(frame)
         self.is_computed = Between not in frame.side
-        source = self.picture.planes
+        source = self.picture.placed
         self.bases = [self.blur_to_base(locate_plane(source, index)[0], get_unit(source)) for index in range(3)]
         self.result_bases = [self.compute_result_base(index) for index in range(3)]
 
@@ -63,9 +63,9 @@ class SplitResult:
         """
         if not self.is_computed:
             return self.bases[index]
-        in_source = self.bases[index] - source_mean
-        in_result = self.result_bases[index] - result_mean
-        return source_mean + np.clip(in_result, np.minimum(in_source, 0), np.maximum(in_source, 0))
+        in_source = read_plane(self.bases[index]) - source_mean
+        in_result = read_plane(self.result_bases[index]) - result_mean
+        return (in_result.clip(in_source.apply(np.minimum, 0), in_source.apply(np.maximum, 0)) + source_mean).compute()
 
     def add_layers(self, index: int, layers: Sequence[Values]) -> NDArray[np.uint16]:
         """Return a plane of averaged layers: their base, and their detail with their energy in each band."""

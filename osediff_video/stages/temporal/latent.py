@@ -3,13 +3,13 @@
 from collections.abc import Iterator
 from dataclasses import replace
 
-import cv2
-
+from image_core.arrays.placement import get_device, move
 from image_core.engines.interface import Previous
 from image_core.upscalers.arrays import upsample
 from image_core.upscalers.interface import Prediction
 from osediff_video.flow.matching import Match
 from osediff_video.flow.warp import resize_flow, warp
+from osediff_video.opencv import resize
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Stage
 from osediff_video.stages.motion import get_match, get_movement
@@ -39,7 +39,7 @@ class LatentBlend(Stage):
             if last is None or not get_movement(frame).is_repeated:
                 last = deferred.decode(self.describe_previous(frame, last))
             side = {kind: data for kind, data in frame.side.items() if kind is not Prediction}
-            yield attach_result(replace(frame, side=side), last.array())
+            yield attach_result(replace(frame, side=side), last.image)
 
     def describe_previous(self, frame: Frame, last: Prediction | None) -> Previous | None:
         """Return the previous frame at the output's size; None at the start of a scene."""
@@ -47,8 +47,8 @@ class LatentBlend(Stage):
         match = Match(links.to_previous.flow, links.to_previous.confidence) if links else get_match(frame)
         if last is None or match is None:
             return None
-        height, width = frame.size
-        flow = resize_flow(match.flow, height, width)
-        image = warp(upsample(last.array(), frame.size), flow)
-        confidence = cv2.resize(match.confidence, (width, height))
+        device = get_device(last.image)
+        flow = resize_flow(match.flow, *frame.size, device)
+        image = warp(upsample(last.image, frame.size), flow)
+        confidence = resize(move(match.confidence, device), frame.size)
         return Previous(image, flow, confidence, self.scenes.at(frame).options.temporal_strength, last.features)

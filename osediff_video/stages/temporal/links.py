@@ -8,8 +8,8 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
+from image_core.arrays.filters import blur
 from image_core.images import Values
-from image_core.kernel.resampling import blur
 from osediff_video.flow.estimate import count_flow_threads, estimate_flow
 from osediff_video.flow.matching import SQUARE
 from osediff_video.flow.refine import invert_flow, refine_flow

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
 
+from image_core.arrays.placement import move_together, to_host
 from image_core.images import Region
 from osediff_video.flow.estimate import count_flow_threads
 from osediff_video.flow.matching import Match, Smoothed, match_frames, smooth_planes
@@ -67,9 +68,15 @@ class Anchors(Stage):
         picture = frame.pixels if isinstance(frame.pixels, Picture) else None
         planes = picture.planes if picture else get_planes(frame)
         grid = place_on_output(planes, self.size, self.siting)
+        device = self.model.find_array_device(self.size)
+        if (
+            picture and picture.doubled and picture.device and not device
+        ):  # the model has less room than the first stage
+            picture = replace(picture, doubled=(to_host(picture.doubled[0]), to_host(picture.doubled[1])), device=None)
+            frame = replace(frame, pixels=picture)
         if picture:
             return frame.with_side(replace(picture, grid=grid))
-        return frame.with_side(Picture(planes, None, grid, self.model, frame.planes is None))
+        return frame.with_side(Picture(planes, None, grid, self.model, frame.planes is None, device))
 
     def mark_group(self, group: list[Frame]) -> list[Frame]:
         """Return the frames of a group that no earlier one has had."""
@@ -104,6 +111,6 @@ def mark_anchor(drawing: Drawing) -> list[Frame]:
 
 
 def smooth_picture(picture: Picture) -> Smoothed:
-    y, u, v = (resize_plane(plane, picture.planes.y.shape) for plane, _ in picture.list_layers())
+    y, u, v = move_together([resize_plane(plane, picture.planes.y.shape) for plane, _ in picture.list_layers()], None)
     # the model may see what the restoration has removed, such as rain
     return smooth_planes([(y + picture.read_source_luma()) / 2, u, v])

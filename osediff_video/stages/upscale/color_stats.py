@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 import cv2
 import numpy as np
 
-from image_core.color import ColorStats
+from image_core.arrays.color import ColorStats
 from osediff_video.planes.picture import Picture
 from osediff_video.stages.motion import get_movement
 from osediff_video.types import Frame

@@ -8,13 +8,15 @@ from functools import cache, partial
 from itertools import chain
 from typing import NamedTuple
 
-from image_core.color import ColorStats
+from image_core.arrays.color import ColorStats
+from image_core.arrays.placement import to_host
 from image_core.device.memory import trim_heap
 from image_core.errors import NotFiniteError
 from image_core.images import ImageArray
 from image_core.upscalers.interface import Prediction, Request, Size, Upscaler
+from osediff_video.flow.estimate import count_flow_threads
 from osediff_video.planes.picture import Picture
-from osediff_video.prefetch import QUEUE_BYTES, map_ahead
+from osediff_video.prefetch import QUEUE_BYTES, map_ahead, parallel_map
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.shots.prompts import ScenePrompts
 from osediff_video.stage import Format, Stage, describe_place
@@ -62,8 +64,8 @@ class Detail(Stage):
         self.model, self.video = scenes.usual.upscaler, scenes.usual.options
         if self.video.temporal == "latent":
             self.frame_bytes = size[0] * size[1] * (FEATURE_BYTES if self.model.generative else LATENT_BYTES)
-        # the latent blend and the draws for the uncertainty need the device again after the model's call
-        self.may_overlap = self.model.is_on_gpu and self.video.temporal != "latent" and not self.video.uncertainty
+        # the draws for the uncertainty need the network again after the model's call
+        self.may_overlap = self.model.is_on_gpu and not self.video.uncertainty
         if self.may_overlap and not self.video.realtime:
             self.queued_frames = LONGEST_INTERVAL + 1
 
@@ -151,7 +153,9 @@ class Detail(Stage):
         return Call(batch, model, [self.make_request(frame, model) for frame in frames])
 
     def prepare_call(self, call: Call) -> Call:
-        return call._replace(requests=[call.model.prepare(request, self.size) for request in call.requests])
+        threads = min(len(call.requests), count_flow_threads(*self.source.size)) or 1
+        prepared = parallel_map(call.requests, lambda request: call.model.prepare(request, self.size), threads)
+        return call._replace(requests=list(prepared))
 
     def compute_call(self, call: Call) -> list[Wait]:
         """Run the model now. What is returned only finishes each result, and may be called in another thread."""
@@ -198,18 +202,20 @@ class Detail(Stage):
         if wait is None:
             return replace(frame, pixels=frame.side[Picture])
         prediction = wait()
-        result = attach_result(frame, prediction.array())
         if self.video.uncertainty:
             from osediff_video.stages.upscale.uncertainty import write_uncertainty  # imports torch
 
             model = self.choose_model(frame)
             write_uncertainty(frame.index, model, self.make_request(frame, model), prediction, self.video)
-        return result.with_side(prediction) if prediction.decode else result
+        if prediction.decode:
+            return replace(frame, pixels=frame.side[Picture]).with_side(prediction)
+        return attach_result(frame, prediction.image)
 
 
 def attach_result(frame: Frame, image: ImageArray) -> Frame:
     """Return a frame with the model's result as planes, which take half the memory; an RGB source stays exact."""
-    picture, result = frame.side[Picture], replace(frame, pixels=image)
+    picture = frame.side[Picture]
+    result = replace(frame, pixels=image if picture.device else to_host(image))
     return result if picture.is_rgb else replace(frame, pixels=picture.convert_result(result))
 
 

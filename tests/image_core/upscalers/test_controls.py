@@ -5,7 +5,7 @@ import numpy as np
 import pytest
 import torch
 
-from image_core.color import TONE_BLOCK_PX
+from image_core.arrays.color import TONE_BLOCK_PX
 from image_core.device.memory import Planner, Workload
 from image_core.errors import CheckpointError
 from image_core.images import resize_bicubic, to_images, to_tensor

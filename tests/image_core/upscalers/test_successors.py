@@ -8,7 +8,7 @@ from torch import nn
 from torch.nn import functional as F
 
 from image_core import OSEDiffPipeline
-from image_core.color import ColorStats
+from image_core.arrays.color import ColorStats
 from image_core.device import memory
 from image_core.errors import CheckpointError
 from image_core.kernel.layers import Convolution

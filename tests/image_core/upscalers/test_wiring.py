@@ -9,8 +9,8 @@ import pytest
 import torch
 from safetensors.torch import load_file, save_file
 
+from image_core.arrays.color import ColorStats
 from image_core.bundle import read_bundle, write_config
-from image_core.color import ColorStats
 from image_core.device.memory import Workload
 from image_core.device.workers import WorkerLayout, Workers
 from image_core.engines.interface import Step

@@ -53,4 +53,4 @@ def test_a_denoised_sky_is_dithered(tmp_path, scale):
 
 def test_black_in_a_gradient_stays_black():
     plane = np.tile((16 * np.arange(-68, 60)).clip(0).astype(np.uint16), (64, 1))
-    assert with_pattern(plane).compute(16)[plane == 0].max() < 128
+    assert with_pattern(plane, cv2.resize(plane, (16, 8))).compute(16)[plane == 0].max() < 128

@@ -9,7 +9,6 @@ import torch
 
 from image_core.errors import CheckpointError, MediaError
 from image_core.options.upscale import UpscaleOptions
-from image_core.upscalers.interface import Workload
 from image_core.upscalers.load import load_bundle
 from osediff_video.chain import build_pipeline
 from osediff_video.images.image_file import ImageFile, write_image
@@ -190,10 +189,8 @@ def test_every_key_of_a_table_changes_its_shot_alone(video, model, key):
 
 def test_a_batch_is_treated_alike(video, generator):
     shots = listed(video, "[[shot]]\nstart = 0\nstrength = 0.5\n")
-    model = upscaler(generator)
+    model = upscaler(generator, batch=4)
     treatments = treatments_of(VideoOptions(shots=shots), model)
-    for treatment in (treatments.usual, treatments.own[0]):
-        treatment.upscaler.scheduler.use_workload(64, 64, Workload(4, None))
     tables = [None, None, 0, 0, 0, 0, 0, None]
     frames = [(Frame(sample_image(n), n, settings_index=table), True) for n, table in enumerate(tables, 100)]
     batches = Detail(treatments, format_of(frames[0][0]), (64, 64), 1).batch(iter(frames))

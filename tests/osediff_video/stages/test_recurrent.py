@@ -9,8 +9,8 @@ import numpy as np
 import pytest
 from PIL import Image
 
+from image_core.arrays import expression
 from image_core.images import with_depth
-from image_core.kernel import expression
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale
 from osediff_video.chain import build_pipeline
 from osediff_video.planes.resampling import make_layout, resample

@@ -11,6 +11,11 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
 
+from image_core.arrays.expression import Filter, read_plane
+from image_core.arrays.filters import make_centred_filter
+from image_core.arrays.placement import get_device, get_namespace, move, to_host
+from image_core.step import Array
+
 Floats = NDArray[np.float32]
 
 TONE_BLOCK_PX = 16
@@ -33,28 +38,53 @@ class ColorStats(NamedTuple):
     gain: tuple[float, ...]
 
 
+def fix_colors(
+    result: Floats,
+    reference: Floats,
+    fix: str,
+    keeps_tones: bool,
+    stats: ColorStats | None = None,
+    least_variance: float = LEAST_VARIANCE,
+) -> None:
+    """Apply `fix_plane_colors` to an image in place. Both are (H, W, 3) in [-1, 1]."""
+    if fix == "none" and not keeps_tones:
+        return
+    for channel in range(3):
+        own, wanted = (((read_plane(image[..., channel]) + 1) * 127.5).compute() for image in (result, reference))
+        change = (stats.shift[channel], stats.gain[channel]) if stats else (0.0, 1.0)
+        result[..., channel] = fix_plane_colors(own, wanted, fix, keeps_tones, change, least_variance) / 127.5 - 1
+
+
 def fix_plane_colors(
-    plane: Floats, reference: Floats, fix: str, keeps_tones: bool, change: tuple[float, float] = (0.0, 1.0)
+    plane: Floats,
+    reference: Floats,
+    fix: str,
+    keeps_tones: bool,
+    change: tuple[float, float] = (0.0, 1.0),
+    least_variance: float = LEAST_VARIANCE,
 ) -> Floats:
-    """Give a plane the colours of `reference`. change: shift, in parts of white, and gain of AdaIN's target."""
+    """Give a plane the colours of `reference`, which for AdaIN may have another size.
+
+    change: shift, in parts of white, and gain of AdaIN's target.
+    """
     if fix == "adain":
-        plane = match_statistics(plane, reference, change)
+        _, deviations, own = measure_moments(plane)
+        mean, _, target = measure_moments(reference)
+        gain = float(change[1]) * ((target + least_variance) / (own + least_variance)) ** 0.5
+        plane = deviations * gain + (mean + 255 * float(change[0]))
     elif fix == "wavelet":
         plane = plane + extract_low_frequencies(reference - plane)
-    return match_tones(plane, reference) if keeps_tones else plane
+    if keeps_tones:
+        return move(match_tones(to_host(plane), to_host(reference)), get_device(plane))
+    return plane
 
 
-def match_statistics(
-    plane: Floats, reference: Floats, change: tuple[float, float], least_variance: float = LEAST_VARIANCE
-) -> Floats:
-    """Apply AdaIN: give a plane the mean and deviation of `reference`, which may have another size."""
-    own, target = (measure_variance(one) + least_variance for one in (plane, reference))
-    mean = float(reference.mean(dtype=np.float64)) + 255 * change[0]
-    return (plane - float(plane.mean(dtype=np.float64))) * (change[1] * (target / own) ** 0.5) + mean
-
-
-def measure_variance(plane: Floats) -> float:
-    return float(plane.var(dtype=np.float64, ddof=1)) if plane.size > 1 else 0.0
+def measure_moments(plane: Floats) -> tuple[Array, Floats, Array]:
+    """Return the mean, the deviations from it and the unbiased variance, all where the plane is."""
+    xp = get_namespace(plane)
+    mean = xp.asarray(plane.mean(dtype=xp.float64), dtype=xp.float32)
+    deviations = plane - mean
+    return mean, deviations, (deviations * deviations).sum() / max(1, len(plane) * plane.shape[1] - 1)
 
 
 def match_tones(plane: Floats, reference: Floats) -> Floats:
@@ -99,6 +129,8 @@ def average_blocks(plane: Floats, side: int) -> Floats:
 
 
 def average_rows(plane: Floats, count: int) -> Floats:
+    if get_device(plane) and not len(plane) % count:  # one operation, where the loop would launch hundreds
+        return plane.reshape(-1, count, plane.shape[1]).mean(1)
     return np.stack([plane[top : top + count].mean(0) for top in range(0, len(plane), count)])
 
 
@@ -111,9 +143,14 @@ def extract_low_frequencies(plane: Floats) -> Floats:
 
 def smooth_plane(plane: Floats, step: int) -> Floats:
     """Apply the 3 x 3 binomial filter with holes of `step`."""
-    padded = np.pad(plane, step, "edge")
-    rows = padded[: -2 * step] + padded[2 * step :] + 2 * padded[step:-step]
-    return (rows[:, : -2 * step] + rows[:, 2 * step :] + 2 * rows[:, step:-step]) / 16
+    return read_plane(plane, *(make_binomial_filter(side, step) for side in plane.shape)).compute()
+
+
+@lru_cache(4 * WAVELET_LEVELS)
+def make_binomial_filter(samples: int, step: int) -> Filter:
+    taps = np.zeros(2 * step + 1, np.float32)
+    taps[::step] = 0.25, 0.5, 0.25
+    return make_centred_filter(taps, samples)
 
 
 def resize_bilinear(plane: Floats, height: int, width: int) -> Floats:

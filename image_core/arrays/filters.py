@@ -1,20 +1,25 @@
 """Make the filters that resample a plane onto another grid."""
 
 import math
-from collections.abc import Sequence
-from functools import lru_cache
+from collections.abc import Callable, Sequence
+from functools import lru_cache, partial
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.arrays.expression import Expression, Filter, read_plane
 from image_core.kernel.binding import Floats
-from image_core.kernel.expression import Expression, Filter, read_plane
+
+Kernel = Callable[[NDArray[np.float64]], NDArray[np.float64]]
+"""The weight of a sample at each distance."""
 
 
-def stretch(mask: NDArray[Any], shape: Sequence[int]) -> Expression:
-    """Resize a plane bilinearly."""
-    return read_plane(mask, *map(make_linear_filter, mask.shape, shape))
+def stretch(mask: NDArray[Any], shape: Sequence[int], channels: int = 1) -> Expression:
+    """Resize a plane bilinearly. channels: each sample is repeated so often, as in the rows of an image."""
+    return read_plane(
+        mask, make_linear_filter(len(mask), shape[0]), make_linear_filter(mask.shape[1], shape[1], channels)
+    )
 
 
 def stretch_mask(mask: Floats, shape: Sequence[int]) -> Floats:
@@ -26,16 +31,20 @@ def pick_rows(plane: NDArray[Any], rows: NDArray[np.integer]) -> Expression:
     return read_plane(plane, Filter(rows.astype(np.int32), np.ones((len(rows), 1), np.float32), is_shift=False))
 
 
-@lru_cache(16)
 def make_repeating_filter(samples: int, times: int) -> Filter:
     """Return the filter that makes so many samples by repeating each."""
-    weights = np.tile(np.array([1, 0, 0, 0], np.float32), (samples, 1))
-    return Filter(np.arange(samples, dtype=np.int32) // times, weights, is_shift=False)
+    return make_nearest_filter(samples / times, samples)
+
+
+@lru_cache(16)
+def make_nearest_filter(old: float, new: int) -> Filter:
+    weights = np.tile(np.array([1, 0, 0, 0], np.float32), (new, 1))
+    return Filter((np.arange(new) * old // new).astype(np.int32), weights, is_shift=False)
 
 
 @lru_cache(64)
-def make_linear_filter(old: int, new: int) -> Filter:
-    starts, shares = np.divmod((np.arange(new) + 0.5) * old / new - 0.5, 1)
+def make_linear_filter(old: int, new: int, channels: int = 1) -> Filter:
+    starts, shares = np.divmod((np.arange(new).repeat(channels) + 0.5) * old / new - 0.5, 1)
     weights = np.maximum(1 - np.abs(np.arange(4) - shares[:, None]), 0)
     return Filter(starts.astype(np.int32), weights.astype(np.float32), is_shift=False)
 
@@ -45,9 +54,8 @@ def read_bicubic(image: NDArray[Any], size: Sequence[int]) -> Expression:
     (height, width), rows = image.shape[:2], image.reshape(len(image), -1)
     if (height, width) == tuple(size):
         return read_plane(rows)
-    return read_plane(
-        rows, make_bicubic_filter(height, size[0], 1), make_bicubic_filter(width, size[1], image[0, 0].size)
-    )
+    across = make_bicubic_filter(width, size[1], math.prod(image.shape[2:]))
+    return read_plane(rows, make_bicubic_filter(height, size[0], 1), across)
 
 
 def resample_bicubic(image: NDArray[Any], size: tuple[int, int], gain: float = 1) -> Floats:
@@ -65,20 +73,34 @@ def make_centred_filter(taps: Floats, samples: int, stride: int = 1) -> Filter:
 @lru_cache(64)
 def make_bicubic_filter(old: int, new: int, channels: int, a: float = -0.5) -> Filter:
     """Return the weights for an axis along which the samples of so many channels alternate. a: see `evaluate_cubic`."""
-    width, centres = max(1, old / new), (np.arange(new)[:, None] + 0.5) * old / new - 0.5
-    places = np.floor(centres - 2 * width) + 1 + np.arange(4 * math.ceil(width))
-    taps = evaluate_cubic((places - centres) / width, a) * (places >= 0) * (places < old)
-    return interleave_taps(places, taps, channels)
+    return make_resizing_filter(old, new, channels, partial(evaluate_cubic, a=a), lobes=2)
 
 
 @lru_cache(64)
 def make_lanczos_filter(old: int, new: int, channels: int) -> Filter:
     """Do as `make_bicubic_filter` for Pillow's Lanczos filter."""
-    width = max(1, old / new)
-    centres = (np.arange(new)[:, None] + 0.5) * old / new - 0.5
-    places = np.floor(centres - 3 * width) + 1 + np.arange(4 * math.ceil(1.5 * width))
-    taps = evaluate_lanczos((places - centres) / width) * (places >= 0) * (places < old)
-    return interleave_taps(places, taps, channels)
+    return make_resizing_filter(old, new, channels, evaluate_lanczos, lobes=3)
+
+
+def make_resizing_filter(old: int, new: int, channels: int, kernel: Kernel, lobes: int) -> Filter:
+    """Return Pillow's filter, which leaves out the taps past the edges."""
+    places, taps = sample_kernel(kernel, lobes, (np.arange(new) + 0.5) * old / new - 0.5, old / new)
+    return interleave_taps(places, taps * (places >= 0) * (places < old), channels)
+
+
+def make_shifting_filter(kernel: Kernel, lobes: int, centres: NDArray[Any], step: float) -> Filter:
+    """Return the filter for samples at `centres`, which are `step` apart. Past its edges the plane repeats."""
+    places, taps = sample_kernel(kernel, lobes, centres, step)
+    taps = taps[:, : 2 * lobes] if step == 1 else taps
+    weights = taps / taps.sum(1, keepdims=True)
+    return Filter(places[:, 0].astype(np.int32), weights.astype(np.float32), is_shift=bool(step == 1))
+
+
+def sample_kernel(kernel: Kernel, lobes: int, centres: NDArray[Any], step: float) -> tuple[NDArray[Any], NDArray[Any]]:
+    """Return the places and the weights of the taps around each centre, in fours. A reduction widens the kernel."""
+    width = max(1, step)
+    places = np.floor(centres[:, None] - lobes * width) + 1 + np.arange(4 * math.ceil(lobes * width / 2))
+    return places, kernel((places - centres[:, None]) / width)
 
 
 def interleave_taps(places: NDArray[Any], taps: NDArray[Any], channels: int) -> Filter:
@@ -125,7 +147,7 @@ def make_mean_filter(samples: int, period: int) -> Filter:
 
 def read_area_mean(image: NDArray[Any], size: Sequence[int]) -> Expression:
     """Do as `read_bicubic`, by averaging. OpenCV is fast at that only where it halves both sides."""
-    across = make_area_filter(image.shape[1], size[1], image[0, 0].size)
+    across = make_area_filter(image.shape[1], size[1], math.prod(image.shape[2:]))
     return read_plane(image.reshape(len(image), -1), make_area_filter(len(image), size[0], 1), across)
 
 

@@ -2,16 +2,11 @@
 
 from types import SimpleNamespace
 
-import numpy as np
 import pytest
 import torch
 
-from image_core.color import ColorStats, extract_low_frequencies
-from image_core.kernel import columns
-from image_core.kernel.binding import Binding
-from image_core.upscalers.arrays import fix_colors
-from tests.support.colors import adain, fix_each_plane, wavelet
-from tests.support.kernels import HERE
+from image_core.arrays.color import ColorStats, extract_low_frequencies
+from tests.support.colors import adain, wavelet
 
 
 def channel_statistics(images):
@@ -81,35 +76,3 @@ def test_low_frequencies_have_the_published_width():
     row = low_frequencies(point)[0, 0].sum(0)
     distance = torch.arange(257) - 128
     assert float((row * distance**2).sum() / row.sum()) == pytest.approx(sum(4**n for n in range(5)) / 2, rel=1e-3)
-
-
-def draw_pair(kind):
-    random = np.random.default_rng(0)
-    shape = {"one pixel": (1, 1, 3), "narrow": (70, 5, 3)}.get(kind, (131, 77, 3))
-    result, reference = random.uniform(-1, 1, (2, *shape)).astype(np.float32)
-    if kind == "nearly white":
-        return 1 - np.abs(result) / 1000, 1 - np.abs(reference) / 100
-    if kind == "channels first":
-        result = np.moveaxis(np.moveaxis(result, 2, 0).copy(), 0, 2)
-    return result, reference / 2
-
-
-@pytest.mark.parametrize("method", ["adain", "wavelet"])
-@pytest.mark.parametrize("kind", ["noise", "one pixel", "narrow", "nearly white", "channels first"])
-def test_a_whole_image_is_fixed_as_its_planes_are(method, kind):
-    result, reference = draw_pair(kind)
-    expected = result.copy()
-    stats = ColorStats((0.01, 0.0, -0.02), (1.0, 1.1, 0.9))
-    fix_each_plane(expected, reference, method, False, stats)
-    fix_colors(result, reference, method, False, stats)
-    assert 127.5 * np.abs(result - expected).max() < 0.001
-
-
-def test_adain_gives_the_same_bits_with_every_kernel_and_without(monkeypatch):
-    results = []
-    for binding in (None, *map(Binding, HERE.values())):
-        monkeypatch.setattr(columns, "shared_binding", lambda binding=binding: binding)
-        result, reference = draw_pair("noise")
-        fix_colors(result, reference, "adain", False)
-        results.append(result)
-    assert all(np.array_equal(results[0], other) for other in results)

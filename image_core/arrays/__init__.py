@@ -1,0 +1,1 @@
+"""Compute on planes and images wherever they are: NumPy arrays on the host, and tensors on a GPU."""

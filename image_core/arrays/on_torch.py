@@ -1,0 +1,92 @@
+"""Evaluate expressions, resize, convolve and warp with torch."""
+
+from collections.abc import Callable, Sequence
+from functools import lru_cache
+from typing import Any
+
+import numpy as np
+import torch
+from torch import Tensor
+from torch.nn import functional as F
+
+from image_core.arrays.placement import Device, move
+
+FUNCTIONS: dict[np.ufunc, Callable[[Tensor, Any], Tensor]] = {
+    np.add: torch.add,
+    np.subtract: torch.sub,
+    np.multiply: torch.mul,
+    np.divide: torch.div,
+    np.minimum: torch.clamp_max,
+    np.maximum: torch.clamp_min,
+    np.absolute: lambda plane, _: plane.abs(),
+}
+
+
+def filter_rows(plane: Tensor, axis: Any) -> Tensor:
+    """Apply a `Filter` down a plane. A bag of embeddings is a weighted sum of rows, in one pass."""
+    if axis is None:
+        return plane
+    rows, offsets, weights = upload_taps(axis, len(plane), plane.device)
+    return torch.embedding_bag(plane.contiguous().float(), rows, offsets, False, 0, False, weights)[0]
+
+
+@lru_cache(256)
+def upload_taps(axis: Any, samples: int, device: Device) -> list[Tensor]:
+    """Return the taps of a `Filter` that have a weight: their rows, the first tap of each result, and the weights."""
+    results, taps = axis.weights.nonzero()
+    rows = (axis.starts[results] + taps).clip(0, samples - 1)
+    offsets = np.searchsorted(results, np.arange(axis.count))
+    return [move(part, device) for part in (rows, offsets, axis.weights[results, taps])]
+
+
+def filter_plane(plane: Tensor, down: Any, across: Any) -> Tensor:
+    """Return float32. The pass across needs transposing, so it gets the fewer rows."""
+    if across is None:
+        return filter_rows(plane, down).float()
+    if down is not None and down.count >= len(plane):
+        return filter_rows(filter_rows(plane.T, across).T, down)
+    return filter_rows(filter_rows(plane, down).T, across).T.contiguous()
+
+
+def quantize(values: Tensor, bit_depth: int | None) -> Tensor:
+    if bit_depth is None:
+        return values
+    return values.clamp(0, (1 << bit_depth) - 1).round_().to(torch.uint8 if bit_depth == 8 else torch.uint16)
+
+
+def resize(image: Tensor, size: Sequence[int], mode: str) -> Tensor:
+    """Resize (H, W) or (H, W, C) as OpenCV does, to the same type. mode: bilinear or bicubic."""
+    resized = F.interpolate(to_batch(image), tuple(size), mode=mode)[0].permute(1, 2, 0)
+    values = resized.reshape(*size, *image.shape[2:])
+    return quantize(values, None if image.is_floating_point() else 8 * image.itemsize)
+
+
+def to_batch(image: Tensor) -> Tensor:
+    """Return (H, W) or (H, W, C) as (1, C, H, W) in float32."""
+    return image.reshape(1, *image.shape[:2], -1).permute(0, 3, 1, 2).float()
+
+
+def convolve(
+    weight: Tensor, bias: Tensor, stride: int, dilation: int, image: Tensor, into: Tensor | None = None
+) -> Tensor:
+    """Do as `ArrayConv`."""
+    padding = dilation * (weight.shape[2] - 1) // 2
+    result = F.conv2d(to_batch(image), weight, bias, stride, padding, dilation)[0].permute(1, 2, 0)
+    return result if into is None else into.add_(result)
+
+
+def warp_image(image: Tensor, flow: Tensor) -> Any:
+    """Warp (H, W) or (H, W, C) along a flow, (H, W, 2)."""
+    return warp(to_batch(image), flow[None, ..., 0], flow[None, ..., 1])[0].permute(1, 2, 0).reshape(image.shape)
+
+
+def warp(planes: Tensor, right: Tensor, down: Tensor, top: int = 0) -> Tensor:
+    """Sample planes, (B, C, H, W), bicubically along a flow in pixels, (B, h, W) each. Their borders repeat.
+
+    top: the row of the planes at which the flow begins.
+    """
+    height, width = planes.shape[2:]
+    columns = torch.arange(0.5, width, device=planes.device)
+    rows = torch.arange(top + 0.5, top + down.shape[1], device=planes.device)
+    grid = torch.stack([(columns + right) * (2 / width), (rows[:, None] + down) * (2 / height)], -1) - 1
+    return F.grid_sample(planes, grid, "bicubic", "border", align_corners=False)
