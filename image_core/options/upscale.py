@@ -108,7 +108,7 @@ class UpscaleOptions:
         group=LOADING, rare=True, web=False, commands=(),
     )
     compile: bool | None = option(
-        None, help="Speed up the torch backend with torch.compile. Takes a minute or two for each new resolution, "
+        None, help="Speed up the torch backend with torch.compile. Takes about a minute for each new resolution, "
         "then is cached; needs a C++ compiler, on CUDA triton. Where it fails, the model runs as it is.",
         unset="only for long jobs of sd21 and pisa-sr on CUDA", before=False,
         group=LOADING, rare=True, web=False, needs=(needs.LATENT.when(True),),

@@ -11,7 +11,8 @@ from osediff_video.options.video import Temporal
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.shots.overrides import choose_detail_every
 
-MIN_COMPILED_PIXELS = 5e9
+MIN_COMPILED_PIXELS = 2e10
+"""Of output, about 10,000 frames at 1080p. A cautious estimate: `bench --case sd21-compiled` shows cost and gain."""
 
 
 def resolve_temporal(plan: VideoPlan, model: Upscaler) -> VideoPlan:
@@ -36,7 +37,7 @@ def suits_latent_blend(plan: VideoPlan, model: Upscaler) -> bool:
 
 
 def choose_compile(plan: VideoPlan, model: Upscaler) -> bool | None:
-    """Return True where compiling saves more time than it takes, and otherwise the user's option."""
+    """Return True for a job that is long enough to repay compiling, and otherwise the user's option."""
     is_suited = model.device_type == "cuda" and model.generative and model.has_latent
     if model.options.compile is not None or not is_suited:
         return model.options.compile
