@@ -126,6 +126,11 @@ def test_the_target_has_steeper_edges_without_halos_and_knows_where_it_is_flat()
     assert flatness[..., 24].max() < 0.1
 
 
+def test_the_target_loses_faint_grain():
+    grain = torch.randn(1, 3, 48, 48, generator=torch.Generator().manual_seed(0)) / 255
+    assert sharpen_truth(grain, 1)[0].std() < 0.6 * grain.std()
+
+
 def test_each_turn_moves_its_own_module_also_in_bfloat16_and_the_adversary_learns(photos):
     recipe = tiny_adversarial(photos)
     torch.manual_seed(0)
