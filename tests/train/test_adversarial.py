@@ -47,7 +47,9 @@ def photos(tmp_path_factory):
 
 
 @pytest.fixture(autouse=True)
-def _small_chunks(monkeypatch):
+def _small_chunks_and_discriminators(monkeypatch):
+    monkeypatch.setattr("train.losses.adversary.PIXEL_WIDTHS", (8, 8))
+    monkeypatch.setattr("train.losses.adversary.HEAD_WIDTH", 8)
     monkeypatch.setattr("train.ring.CHUNK", 2)
     monkeypatch.setattr("train.ring.FIRST_CHUNKS", 1)
 
