@@ -3,12 +3,15 @@
 import threading
 from collections.abc import Callable, Iterable
 from functools import lru_cache
+from weakref import WeakKeyDictionary
 
 import torch
 from torch import Tensor
 
+from image_core.device.memory import is_out_of_memory
+
 MAX_GRAPHS = 4
-"""Of one function. They share their memory, which stays reserved."""
+"""Of one function."""
 
 
 class Replayed:
@@ -21,6 +24,7 @@ class Replayed:
     def __init__(self, function: Callable[..., Tensor], weights: Iterable[Tensor] = ()) -> None:
         self.function = function
         self.weights = list(weights)
+        self.can_capture = True
         self.graphs: dict[object, tuple[torch.cuda.CUDAGraph, list[Tensor], Tensor]] = {}
 
     def __call__(self, *inputs: Tensor) -> Tensor:
@@ -31,8 +35,16 @@ class Replayed:
         caller = torch.cuda.current_stream(inputs[0].device)
         stream = open_stream(inputs[0].device)
         with _LOCK:
+            if key not in self.graphs and self.can_capture:
+                try:
+                    self.capture(key, inputs, stream)
+                except RuntimeError as error:  # with a library or a driver that cannot capture, only speed is lost
+                    if is_out_of_memory(error):
+                        raise
+                    self.can_capture = False
+                    caller.wait_stream(stream)
             if key not in self.graphs:
-                self.capture(key, inputs, stream)
+                return self.function(*inputs)
             graph, slots, output = self.graphs[key]
             caller.wait_stream(stream)  # the last call, which may come from another stream, is done with the slots
             for slot, given in zip(slots, inputs, strict=True):
@@ -44,23 +56,26 @@ class Replayed:
 
     def capture(self, key: object, inputs: Iterable[Tensor], stream: torch.cuda.Stream) -> None:
         slots = [one.clone() for one in inputs]
-        pool = next((graph.pool() for graph, _, _ in self.graphs.values()), None)
+        # all share one pool: that of a dropped graph stays reserved, and each scene may bring a new network
+        other = next((graph for graph, device in _ALIVE.items() if device == stream.device), None)
         graph = torch.cuda.CUDAGraph()
         stream.wait_stream(torch.cuda.current_stream(stream.device))
         with torch.cuda.stream(stream):
             self.function(*slots)  # libraries set themselves up, which cannot be captured
-            graph.capture_begin(pool, capture_error_mode="thread_local")  # other threads go on using the GPU
+            graph.capture_begin(other and other.pool(), capture_error_mode="thread_local")  # other threads go on
             try:
                 output = self.function(*slots)
             finally:
                 graph.capture_end()
         self.graphs[key] = graph, slots, output
+        _ALIVE[graph] = stream.device
         if len(self.graphs) > MAX_GRAPHS:
             stream.synchronize()  # another stream may still be replaying it
             del self.graphs[next(iter(self.graphs))]
 
 
 _LOCK = threading.RLock()
+_ALIVE = WeakKeyDictionary[torch.cuda.CUDAGraph, torch.device]()
 
 
 @lru_cache

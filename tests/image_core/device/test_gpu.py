@@ -4,6 +4,7 @@ Needs CUDA: `pytest -m gpu`. With OSEDIFF_REQUIRE_GPU=1 a machine without it fai
 """
 
 import os
+from collections import deque
 from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
@@ -97,3 +98,15 @@ def test_threads_share_a_graph_while_others_are_captured():
 
     with ThreadPoolExecutor(4) as pool:
         assert all(pool.map(is_right, range(100)))
+
+
+@torch.inference_mode()
+def test_the_graphs_of_many_scenes_reserve_no_more_than_those_of_a_few():
+    values = torch.ones(4096, 4096, device="cuda")
+    recent = deque(maxlen=2)
+    reserved = []
+    for _ in range(12):
+        recent.append(Replayed(lambda values: ((values + 1) * (values + 2)).sum()))
+        assert recent[-1](values) == 6 * 4096**2
+        reserved.append(torch.cuda.memory_reserved())
+    assert reserved[-1] <= reserved[3]
