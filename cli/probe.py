@@ -223,7 +223,8 @@ def found_damage(plan: "VideoPlan | ImagePlan", images: UpscaleOptions, **loadin
     if (damage := estimate_damage(plan, images, **loading)) is None:
         return {}
     amounts = dict(zip(KINDS, damage.amounts, strict=True))
-    return {"damage": {"found": damage.describe(images), "amounts": amounts, "controls": damage.controls(images)}}
+    used = {"controls": damage.controls(images), "strength": damage.strength(images)}
+    return {"damage": {"found": damage.describe(images), "amounts": amounts, **used}}
 
 
 def tell_damage(facts: dict[str, Any]) -> None:

@@ -138,7 +138,8 @@ class OSEDiffPipeline:
         model = find_one_step(self.upscaler.with_options(options), 'output_type="latent"')
         upsampled = self.upsample(image, options.scale)
         embedding = model.choose_embedding([], download_images(upsampled))
-        conditioning = Conditioning(embedding, options.strength, model.negative, options.guidance, options.fidelity)
+        strength = options.base_strength
+        conditioning = Conditioning(embedding, strength, model.negative, options.guidance, options.fidelity)
         return cast(Tensor, self.generator.restore_latent(self.generator.encode(upsampled), conditioning))
 
     def __call__(

@@ -56,7 +56,10 @@ def test_a_stored_queue_opens_with_all_that_was_asked(release):
     assert [read_entry(file).state for file in files] == ["done", "paused", "waiting"]
     for file in files:
         request = read_entry(file).request
-        assert json.loads(file.read_text())["request"].items() <= vars(request).items() and request.words()
+        stored = json.loads(file.read_text())["request"]
+        if (strength := stored.pop("strength", 1)) != 1:  # a field of its own up to 0.12.0
+            stored["restoration"] = {"strength": strength}
+        assert stored.items() <= vars(request).items() and request.words()
 
 
 @pytest.mark.parametrize("release", list_releases("settings"))

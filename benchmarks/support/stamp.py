@@ -28,8 +28,8 @@ ESTIMATORS = {"video": "estimator", "image": "photo_estimator"}
 IGNORED = UNDECISIVE | {"scale", "draws", "fps", "pipe_format", "deinterlacer"}
 """Options whose defaults shape no stored result: the sources are progressive files, and are not cropped."""
 
-ON_A_CPU = {"temporal": "pixel"}
-"""What automatic defaults stand for where the results are measured."""
+ON_A_CPU = {"temporal": "pixel", "strength": 1.0}
+"""What automatic defaults stand for where the results are measured. Stamps hold the strength before auto lowers it."""
 
 Scope = Literal["video", "image"]
 

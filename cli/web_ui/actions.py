@@ -81,7 +81,6 @@ class Actions:
             preset=controls.preset,
             model=self.folders.model(controls.model),
             size=controls.size.strip(),
-            strength=controls.strength,
             steadiness=controls.steadiness,
             deinterlace=controls.deinterlace,
             crf=offered_options()["crf"].parse(crf) if crf else None,
@@ -178,7 +177,7 @@ class Actions:
         facts |= {"max_strength": looked.model.max_strength}
         return facts | settings | {"command": join_arguments(command)}
 
-    def restoration(self, looked: Looked) -> dict[str, float] | None:
+    def restoration(self, looked: Looked) -> dict[str, float]:
         """Return the values that the restoration controls will have. An estimate takes seconds, so the last is kept."""
         task = looked.task
         decisive = task.model, looked.model.name, task.video.crop, task.video.deinterlace, task.options.prefilter
@@ -187,8 +186,8 @@ class Actions:
         if estimated[0] != key:
             self.estimated = estimated = key, estimate_damage(looked.plan, task.options, model=str(task.model))
         if estimated[1]:
-            return estimated[1].controls(task.options)
-        return (looked.model.controls | looked.request.restoration) or None
+            return estimated[1].controls(task.options) | {"strength": estimated[1].strength(task.options)}
+        return looked.model.controls | {"strength": 1.0} | looked.request.restoration
 
     def sample(self) -> Path:
         """Return a copy of the bundled sample video, placed like an upload."""
@@ -263,10 +262,11 @@ def list_unused(request: Request) -> set[str]:
 
 def limit_strength(request: Request) -> Request:
     """Return the request with a strength that its model takes: the slider may still stand where another left it."""
-    if request.strength <= 1:
+    strength = request.restoration.get("strength", 1)
+    if strength <= 1:
         return request
     model = chosen_model(None, request.image_options(), model=request.model)
-    return replace(request, strength=min(request.strength, model.max_strength))
+    return replace(request, restoration=request.restoration | {"strength": min(strength, model.max_strength)})
 
 
 def reveal(path: Path) -> None:

@@ -30,7 +30,6 @@ class Controls:
     preset: str = NO_PRESET
     model: str = "auto"
     size: str = "auto"
-    strength: float = Request.strength
     steadiness: float = Request.steadiness
     deinterlace: str = Request.deinterlace
     crf: str = ""
@@ -47,6 +46,7 @@ class Controls:
     deblur: str = "auto"
     dehalo: str = "auto"
     deblock: str = "auto"
+    strength: str = "auto"
     options: dict[str, Any] = field(default_factory=dict)
     folder: str = ""
     chosen: frozenset[str] = frozenset()

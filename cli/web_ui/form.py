@@ -12,9 +12,9 @@ from osediff_video.options.control_wording import label_option
 PREFIX = "options."
 """Begins the name of a control whose value goes into `Request.options`."""
 
-RESTORATION_CONTROLS = ("denoise", "deblur", "dehalo", "deblock")
+RESTORATION_CONTROLS = ("denoise", "deblur", "dehalo", "deblock", "strength")
 OWN_CONTROLS = {
-    **{name: name for name in (*RESTORATION_CONTROLS, "strength", "deinterlace", "crop", "prefilter", "codec", "crf")},
+    **{name: name for name in (*RESTORATION_CONTROLS, "deinterlace", "crop", "prefilter", "codec", "crf")},
     "scale": "size", "size": "size", "temporal": "steadiness", "temporal_strength": "steadiness",
     "start_s": "start", "end_s": "end",
 }  # fmt: skip
@@ -75,8 +75,8 @@ def form() -> dict[str, Control]:
         Control("model", "Model", UPSCALING),
         replace(made["interpolate"], rare=False),
         replace(made["prefilter"], rare=True),
-        *(made[name] for name in RESTORATION_CONTROLS),
-        replace(made["strength"], range=(0, 1, 0.05), rare=True),  # the web UI extends it for a model that takes more
+        # the web UI extends the strength for a model that takes more
+        *(replace(made[name], range=(0, 1, 0.05)) for name in RESTORATION_CONTROLS),
         Control("steadiness", label_option("temporal"), RESTORATION, "slider", flicker_help,
                 range=(0, 0.95, 0.05), rare=True, media="video"),
         replace(made["guard"], rare=True),

@@ -23,12 +23,12 @@ class Memory:
         settings = stored.get("settings")
         output = stored.get("output")
         return {
-            "settings": migrate_controls(settings) if isinstance(settings, dict) else {},
+            "settings": migrate_controls(settings, "has_auto_strength" in stored) if isinstance(settings, dict) else {},
             "output": output if isinstance(output, str) else "",
         }
 
     def store_settings(self, settings: dict[str, Any], output: str, models: list[str]) -> None:
-        self._store({"settings": settings, "output": output, "models": models})
+        self._store({"settings": settings, "output": output, "models": models, "has_auto_strength": True})
 
     def recall_models(self) -> list[str]:
         """Return the files of the models in the last settings."""

@@ -22,12 +22,23 @@ ADDED_TO_ENTRIES = {
 
 def migrate_entry(values: dict[str, Any]) -> dict[str, Any]:
     """Return the current form of a queue entry. A field that its request lacks gets the default of `Request`."""
-    return ADDED_TO_ENTRIES | values | {"request": migrate_settings(values["request"])}
+    request = dict(migrate_settings(values["request"]))
+    if "strength" in request:  # a field of its own up to 0.12.0, where a 1 with an automatic deblur was today's auto
+        strength = request.pop("strength")
+        restoration = request.get("restoration", {})
+        if strength != 1 or "deblur" in restoration:
+            request["restoration"] = restoration | {"strength": strength}
+    return ADDED_TO_ENTRIES | values | {"request": request}
 
 
-def migrate_controls(stored: dict[str, Any]) -> dict[str, Any]:
-    """Return the user's own values. Up to 0.11.0, a preset's were stored among them, and defaults were left out."""
+def migrate_controls(stored: dict[str, Any], has_auto_strength: bool = False) -> dict[str, Any]:
+    """Return the user's own values. Up to 0.11.0, a preset's were stored among them, and defaults were left out.
+
+    has_auto_strength: they were stored after 0.12.0, so that a strength of 1 means 1.
+    """
     settings = migrate_settings(stored)
+    if not has_auto_strength and to_text(settings.get("strength")) == "1" and settings.get("deblur", "auto") == "auto":
+        settings = settings | {"strength": "auto"}
     if "fixed" not in settings:
         return settings
     defaults = Resolved({}).values

@@ -25,7 +25,6 @@ class Request:
     preset: name of a preset, or "none"; it decides what the page has no control for.
     model: name of the model.
     size: "x2" for a scale, anything else as in `VideoOptions.size`.
-    strength: as in `UpscaleOptions`.
     steadiness: weight of the previous frame in the temporal blend; 0 is no blend.
     deinterlace: as in `VideoOptions`.
     crf: quality of the encoder; None is the preset's, or visually lossless.
@@ -33,7 +32,7 @@ class Request:
     codec: as in `Encoding`; None is the preset's, or the default.
     crop: as in `VideoOptions`.
     prefilter: as in `UpscaleOptions`.
-    restoration: the restoration controls that are not at auto, by name.
+    restoration: the restoration controls and the strength, by name, unless they are at auto.
     options: any other option that the web UI offers, by the name of its field; one left out is the preset's.
     restore_into: for a job of Restore, its output folder.
     chosen: for such a job, the options that the user has set; the others are automatic.
@@ -47,7 +46,6 @@ class Request:
     preset: str = NO_PRESET
     model: str = "auto"
     size: str = "x4"
-    strength: float = UpscaleOptions.strength
     steadiness: float = VideoOptions.temporal_strength
     deinterlace: str = VideoOptions.deinterlace
     crf: float | None = None
@@ -126,7 +124,7 @@ class Request:
             "end_s": self.end or None,
             "crf": base["crf"] if self.crf is None else self.crf,
             "codec": self.codec or base["codec"],
-            **{name: getattr(self, name) for name in ("strength", "deinterlace", "crop", "prefilter")},
+            **{name: getattr(self, name) for name in ("deinterlace", "crop", "prefilter")},
             **{name: self.restoration.get(name, "auto") for name in RESTORATION_CONTROLS},
         }
         return base | {name: offered_options()[name].parse(value) for name, value in (given | self.options).items()}

@@ -65,7 +65,7 @@ class StepRunner(ABC):
         if not options.runs_unet:
             strength = 0.0
         elif strength is None:
-            strength = float(options.strength)
+            strength = float(options.base_strength)
         conditioning = Conditioning(step.embedding, strength, step.negative, options.guidance, options.fidelity)
         latent = generator.encode(image) if noise is None else generator.encode_draw(image, noise)
         return generator.restore_latent(latent, conditioning, self.tile_unet)

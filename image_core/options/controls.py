@@ -19,7 +19,7 @@ class Options(Protocol):
     def scale(self) -> float: ...
 
     @property
-    def strength(self) -> float: ...
+    def strength(self) -> Control: ...
 
 
 class Controls(NamedTuple):
@@ -72,7 +72,7 @@ class Calibration(NamedTuple):
     gains, offsets: of each control, as a linear function of its amount.
     blur_per_halos: so much of the blur is left for each unit of halos, which sharpening would strengthen.
     most_deblur: auto sharpens no more than this. Beyond it, the outlines of a soft film or tape turn hard.
-    most_source_share: so much of soft live action is a plain resize, whose texture keeps it looking photographed.
+    most_source_share: auto lowers the strength by so much for soft live action, to keep it looking photographed.
     image_row: the row that a model with this one for video takes for single images.
     """
 
@@ -201,6 +201,12 @@ def choose_calibration(options: Options, is_image: bool, video: Calibration) -> 
     return CALIBRATIONS["x1"] if options.scale < 1.25 else video
 
 
+def needs_damage(options: Options, video: Calibration) -> bool:
+    """Return whether a control or the strength of a video depends on its damage."""
+    has_share = options.strength == "auto" and choose_calibration(options, False, video).most_source_share > 0
+    return has_share or is_automatic(options)
+
+
 def chosen_controls(
     options: Options, found: Controls, is_image: bool = False, video: Calibration = USUAL_CALIBRATION
 ) -> Controls:
@@ -221,7 +227,20 @@ def apply_calibration(calibration: Calibration, options: Options, found: Control
     return chosen._replace(**given)
 
 
-def describe(options: Options, found: Controls, is_image: bool = False, video: Calibration = USUAL_CALIBRATION) -> str:
+def choose_strength(options: Options, found: Controls, is_image: bool, video: Calibration, live_action: float) -> float:
+    """Return the options' strength, or what auto stands for. live_action: 1, down to 0 for a drawing."""
+    if options.strength != "auto":
+        return options.strength
+    return round(1 - live_action * choose_calibration(options, is_image, video).source_share(found), 2)
+
+
+def describe(
+    options: Options,
+    found: Controls,
+    is_image: bool = False,
+    video: Calibration = USUAL_CALIBRATION,
+    live_action: float = 1.0,
+) -> str:
     """Return what was found and, after `USING`, the flags that repeat the choice, with why the two differ.
 
     Such as "noise 0.5 (strong), blur 0.1 (slight); using: --denoise 0.5 --deblur 0.3 ... (deblur is fixed)".
@@ -232,20 +251,27 @@ def describe(options: Options, found: Controls, is_image: bool = False, video: C
     if calibration.is_clean(found):
         words = f"a clean source, with {words}" if words else "a clean source"
     chosen, given = chosen_controls(options, found, is_image, video), given_controls(options)
-    reasons = [f"{', '.join(given)} {'is' if len(given) == 1 else 'are'} fixed"] if given else []
+    fixed = list(given) if options.strength == "auto" else [*given, "strength"]
+    reasons = [f"{', '.join(fixed)} {'is' if len(fixed) == 1 else 'are'} fixed"] if fixed else []
     # LEAST_DENOISE in place of 0 needs no excuse
     estimate = found._replace(denoise=max(found.denoise, LEAST_DENOISE))._replace(**given)
     if any(chosen) and chosen != estimate:
         reasons.append("auto chooses the values that work best with this model")
     elif not any(chosen) and any(found._replace(**given)):
         reasons.append("too little damage to need repair")
-    if "deblur" not in given and (share := calibration.source_share(found)):
-        reasons.append(f"with --strength {options.strength * (1 - share):.3g} for live action, which is soft")
-    return f"{words}{USING}{chosen.flags}" + (f" ({'; '.join(reasons)})" if reasons else "")
+    strength = choose_strength(options, found, is_image, video, live_action)
+    if options.strength == "auto" and strength < 1:
+        reasons.append("soft live action gets a lower strength")
+    return f"{words}{USING}{chosen.flags} --strength {strength:g}" + (f" ({'; '.join(reasons)})" if reasons else "")
 
 
 def describe_repairs(
-    options: Options, found: Controls, is_image: bool = False, video: Calibration = USUAL_CALIBRATION, where: str = ""
+    options: Options,
+    found: Controls,
+    is_image: bool = False,
+    video: Calibration = USUAL_CALIBRATION,
+    where: str = "",
+    live_action: float = 1.0,
 ) -> Remark:
     """Return a job's message on damage; its brief form is like "repairing: strong noise, slight blur".
 
@@ -258,5 +284,5 @@ def describe_repairs(
     repairs = ", ".join(f"{word} {kind}" for word, kind, amount, control in kinds if amount and control)
     is_clean = choose_calibration(options, is_image, video).is_clean(found)
     nothing = "nothing, the source looks clean" if is_clean else "nothing with these settings"
-    details = describe(options, found, is_image, video)
+    details = describe(options, found, is_image, video, live_action)
     return Remark(f"found{where}: {details}", f"repairing{where}: {repairs or nothing}")

@@ -74,9 +74,10 @@ class UpscaleOptions:
         group=RESTORATION, rare=True, web=False, per_scene=True, ignored_if=NO_STRENGTH,
         needs=(needs.LATENT, needs.GUIDANCE),
     )
-    strength: float = option(
-        1.0, help="Amount of restoration; 0 is a plain resize. With best, sd21 and "
-        "pisa-sr, the amount of added detail. Only pisa-sr takes more than 1.", range=(0, MAX_STRENGTH),
+    strength: Control = option(
+        "auto", help="Amount of restoration; 0 is a plain resize. With best, sd21 and pisa-sr, the amount of added "
+        "detail. auto is 1, or less for soft live-action video with lite. Only pisa-sr takes more than 1.",
+        range=(0, MAX_STRENGTH),
         group=RESTORATION, short_help=True, per_scene=True, needs=(needs.STRENGTH, needs.NETWORK),
     )
     adaptive: bool = option(
@@ -180,7 +181,7 @@ class UpscaleOptions:
             raise ValueError(f"prompt_mode none uses no prompt, but {self.prompt!r} was given; leave one of them out")
         if self.negative_prompt is not None and self.guidance == 1:
             raise ValueError("a negative prompt does nothing at guidance 1; give a guidance above 1, such as 2")
-        if self.fast and (self.strength != 1 or self.adaptive or self.guidance != 1):
+        if self.fast and (self.base_strength != 1 or self.adaptive or self.guidance != 1):
             raise ValueError(
                 "fast skips the UNet, which strength, adaptive and guidance control; leave fast or them out"
             )
@@ -193,9 +194,14 @@ class UpscaleOptions:
             )
 
     @property
+    def base_strength(self) -> float:
+        """Return the strength as a number: 1 for auto, which only the video of a cascade lowers later."""
+        return 1.0 if self.strength == "auto" else self.strength
+
+    @property
     def runs_unet(self) -> bool:
         """Return whether anything of what the UNet computes is used."""
-        return not self.fast and self.strength > 0
+        return not self.fast and self.base_strength > 0
 
 
 @dataclass(frozen=True)
@@ -235,7 +241,8 @@ class AsPublished:
             )
         for field in fields(UpscaleOptions):
             value = getattr(options, field.name)
-            if field.name not in PUBLISHED_SETTINGS and value != field.default:
+            is_default = options.base_strength == 1 if field.name == "strength" else value == field.default
+            if field.name not in PUBLISHED_SETTINGS and not is_default:
                 raise ValueError(
                     f"as_published goes without {field.name}, as the published code does, got {value}; leave it out"
                 )

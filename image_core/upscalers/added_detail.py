@@ -72,7 +72,8 @@ def weigh_detail(
         text[region] = expand_cells(find_text(source[region]), text[region].shape)
     # in the whole frame, since a region may hold only a blinking eye
     faces = expand_cells(find_spared_faces(source), text.shape)
-    luma, weight = compute_luma(source) * (255 / peak(source)), options.strength * (1 - np.maximum(text, faces))
+    luma = compute_luma(source) * (255 / peak(source))
+    weight = options.base_strength * (1 - np.maximum(text, faces))
     if options.adaptive:
         weight *= measure_degradation(luma)
     once = blur(luma, 0.7, 0.7).compute()
@@ -82,7 +83,7 @@ def weigh_detail(
     weight *= np.float32(np.interp(need, (0, 1), SHARES))
     sigma_px = min(np.interp(need, (0, 1), SIGMAS_PX), np.interp(controls.denoise, DENOISE, NOISY_SIGMAS_PX))
     # in a damaged video, bicubic would be a patch of moving noise
-    plain = text * np.float32(min(1, options.strength) * (1 - damage if is_multi_frame else 1))
+    plain = text * np.float32(min(1, options.base_strength) * (1 - damage if is_multi_frame else 1))
     return DetailWeights(weight, plain, float(sigma_px))
 
 

@@ -49,7 +49,7 @@ class Cascade(RestoredUpscaler):
 
     def complete_prediction(self, request: Request, drawn: Prediction) -> Prediction:
         """Apply the strength to an image. A video gets it after its temporal stages, from the stage `Strength`."""
-        if request.is_video or self.options.strength == 1:
+        if request.is_video or self.options.base_strength == 1:
             return drawn
         return Prediction.defer(request, partial(self.apply_strength, request.image, drawn))
 
@@ -57,7 +57,7 @@ class Cascade(RestoredUpscaler):
         image, source = gather(drawn.complete().download().image, source)
         size = image.shape[0], image.shape[1]
         result = upsample(image, size)
-        pull_back(result, upsample(source, size), 1 - self.options.strength)
+        pull_back(result, upsample(source, size), 1 - self.options.base_strength)
         return Prediction(quantize(result, peak(image)))
 
     def combine(self, request: Request, start: Values, result: Values) -> None:

@@ -26,7 +26,7 @@ Double = Callable[[FrameInput], Doubled]
 def upscale_image(model: Upscaler, double: Double, reach: int, request: Request, size: Size) -> ImageArray:
     """Double an image, resize it, and apply the strength and the colour fix. reach: of the network, in cells."""
     image, options, unit = request.image, model.options, np.float32(peak(request.image) / 255)
-    plain = resize_bicubic(image, *size) if options.strength < 1 or model.adjusts_output else None
+    plain = resize_bicubic(image, *size) if options.base_strength < 1 or model.adjusts_output else None
     share = map_strength(image, options)
     shares = stretch(share, size) if isinstance(share, np.ndarray) else share
     changes = list(zip(*request.color_stats, strict=True)) if request.color_stats else 3 * [(0.0, 1.0)]

@@ -74,10 +74,10 @@ def finish_whole(upscaler: Upscaler, batch: Batch, request: Request, result: Val
     image, options = request.image, upscaler.options
     if result.shape[:2] != batch.size:
         result = resample_bicubic(result, batch.size).clip(-1, 1)
-    if upscaler.adjusts_output or options.strength < 1:
+    if upscaler.adjusts_output or options.base_strength < 1:
         result = make_contiguous(result)
         reference = upsample(move(image, get_device(result)), batch.size)
-        if options.adaptive or options.strength < 1:
+        if options.adaptive or options.base_strength < 1:
             pull_back(result, reference, 1 - map_strength(image, options))
         fix_colors(result, reference, upscaler.color_fix, options.keep_tones, request.color_stats)
     return quantize(result, batch.white)

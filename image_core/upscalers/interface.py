@@ -193,7 +193,7 @@ class Upscaler:
     calibration = USUAL_CALIBRATION
     """Chooses the automatic controls for a video that it upscales."""
     source_share = 0.0
-    """The share of a plain resize in live action, which is chosen together with `--deblur auto`."""
+    """By how much `--strength auto` lowers the strength of live action; set by `for_damage`."""
     spec: LoadSpec | None = None
     """What a one-step model was loaded from."""
     loaded_as: dict[str, Any] | None = None
@@ -377,8 +377,9 @@ class Upscaler:
         other = copy.copy(self)
         chosen = chosen_controls(self.options, found or Controls(), is_image, self.calibration)
         offered = Controls._fields if self.estimator else self.controls
-        other.options = replace(self.options, **{name: getattr(chosen, name) for name in offered})
-        if found and self.options.deblur == "auto":
+        numbers = {name: getattr(chosen, name) for name in offered}
+        other.options = replace(self.options, strength=self.options.base_strength, **numbers)
+        if found and self.options.strength == "auto":
             other.source_share = choose_calibration(self.options, is_image, self.calibration).source_share(found)
         return other
 

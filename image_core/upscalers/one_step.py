@@ -175,7 +175,8 @@ class OneStepUpscaler(Upscaler):
 
     def map_latent_strength(self, image: ImageArray, size: Size) -> Values:
         local = measure_degradation_of_image(image) if self.options.adaptive else np.ones((1, 1), np.float32)
-        return np.float32(self.options.strength) * average_blocks(pad_to_latent(stretch_mask(local, size)), LATENT_PX)
+        strength = np.float32(self.options.base_strength)
+        return strength * average_blocks(pad_to_latent(stretch_mask(local, size)), LATENT_PX)
 
     def choose_embedding(self, requests: Sequence[Request], starts: Sequence[Values]) -> "Tensor | None":
         """Return the embedding, (B or 1, L, D): that of the requests, else the tagger's, else the default prompt's."""

@@ -99,7 +99,9 @@ class RestoredUpscaler(Upscaler):
         if request.start is not None:
             return self, request
         image = request.image
-        found = self.first_stage.find_damage(image)
+        reporter = self.first_stage
+        reporter.options = replace(reporter.options, strength=self.options.strength)  # its message names the strength
+        found = reporter.find_damage(image)
         model = self.for_damage(found, is_image=True)
         source = Request(with_depth(image, np.uint16))
         (start,) = model.first_stage.predict([source], get_start_size(image.shape, size))

@@ -12,5 +12,9 @@ ADDED_IN_0_12_0: dict[str | None, frozenset[str]] = {"archive": REPAIRS | {"tv"}
 def migrate_preset(values: dict[str, Any]) -> dict[str, Any]:
     """Return the current form of a preset's TOML values, which have not been checked yet."""
     if isinstance(model := values.get("model"), str):
-        return values | {"model": migrate_model_name(model)}
+        values = values | {"model": migrate_model_name(model)}
+    # Up to 0.11.0 the web UI saved every default. Today only pisa-sr comes with a fidelity, and its auto is 1.
+    match values.get("image"):
+        case {"strength": 1, "deblur": "auto", "fidelity": _}:
+            values = values | {"image": values["image"] | {"strength": "auto"}}
     return values

@@ -39,7 +39,7 @@ RELEASED_PRESETS: dict[str, dict[str, Any]] = {
 FORMER_ANIMATION = {"deinterlace": "off", "temporal_strength": 0.4}
 """Identifies jobs of the preset animation up to 0.3.0, when it did not deinterlace."""
 
-FORMER_DEFAULTS = {"temporal": "pixel", "temporal_strength": 0.6, "deinterlace": "on"}
+FORMER_DEFAULTS = {"strength": 1.0, "temporal": "pixel", "temporal_strength": 0.6, "deinterlace": "on"}
 """Values that the user need not have chosen up to 0.2.0: defaults, and what the presets vhs and dvd said."""
 
 FORMER_CRF = {"libx264": 16, "libx265": 18, "libsvtav1": 20, "libvpx-vp9": 20}
@@ -69,6 +69,9 @@ def migrate_manifest(
         usual.add("deinterlace")
     if settings["compile"] is False:  # the default up to 0.12.0
         usual.add("compile")
+    # Up to 0.12.0 the default was 1, and `--deblur auto` lowered it. A command that names the 1 still finds its work.
+    if settings["strength"] == 1 and "strength" in usual and settings["deblur"] == "auto":
+        settings["strength"] = 1.0 if asked.get("strength") == 1 else "auto"
     if "from_preset" in missing:
         if FORMER_ANIMATION.items() <= recorded.items():
             usual.add("deinterlace")

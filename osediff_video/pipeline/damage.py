@@ -12,6 +12,8 @@ from image_core.networks.compact.patches import GRID
 from image_core.options.controls import Controls
 from osediff_video.pipeline.samples import PairRepair, read_samples
 from osediff_video.planes.picture import convert_for_network, get_planes, get_unit
+from osediff_video.planes.yuv import read_yuv
+from osediff_video.stages.live_action import LiveActionMeter
 from osediff_video.types import Frame, Source
 
 TINY_PIXELS, ERROR_IF_TINY = 15_000, Controls(denoise=0.1, deblur=0.2, dehalo=0.5, deblock=0.6)
@@ -23,29 +25,35 @@ SMALL_GRID = 2, 3
 
 
 class OverallDamage(NamedTuple):
-    """Hold the damage of a file as the model will see it, and by how much deinterlacing and film repair changed it."""
+    """Hold the damage of a file as the model will see it, and by how much deinterlacing and film repair changed it.
+
+    live_action: of its typical frame; 1, down to 0 for a drawing.
+    """
 
     usual: Controls | None
     change_by_repair: Controls = Controls()
+    live_action: float = 1.0
 
 
-def find_damage(source: Source, estimator: DamageEstimator, repair: PairRepair | None = None) -> Controls | None:
-    return survey_damage(source, estimator, repair or PairRepair()).usual
+def find_damage(source: Source, estimator: DamageEstimator) -> Controls | None:
+    return survey_damage(source, estimator, PairRepair()).usual
 
 
 def survey_damage(source: Source, estimator: DamageEstimator, repair: PairRepair) -> OverallDamage:
     """Return the damage of the whole file, also if only a part is upscaled: a preview then shows the same."""
     before = []
     after = []
+    live_action = []
     for sample in read_samples(source, repair.frames):
         pair = repair(sample)
         after.append(estimate(estimator, pair))
         before.append(after[-1] if pair[0] is sample[0] else estimate(estimator, sample[:2]))
+        live_action.append(LiveActionMeter().measure(read_yuv(pair[0], pair[0].size)[0]))
     usual = typical(after)
     unrepaired = typical(before)
     if usual is None or unrepaired is None:
         return OverallDamage(usual)
-    return OverallDamage(usual, Controls(*np.subtract(usual, unrepaired).tolist()))
+    return OverallDamage(usual, Controls(*np.subtract(usual, unrepaired).tolist()), float(np.median(live_action)))
 
 
 def estimate(estimator: DamageEstimator, pair: list[Frame], grid: tuple[int, int] = GRID) -> Controls | None:

@@ -15,9 +15,10 @@ from image_core.networks.compact.estimator import DamageEstimator, typical
 from image_core.options.controls import (
     Calibration,
     Controls,
+    choose_strength,
     chosen_controls,
     describe_repairs,
-    is_automatic,
+    needs_damage,
     round_controls,
 )
 from image_core.options.upscale import UpscaleOptions
@@ -71,12 +72,12 @@ class DamageTracker:
     report: Callable[[str], None]
     calibration: Calibration
     repair: PairRepair
-    reported: list[Controls] = field(default_factory=list, init=False)
+    reported: list[tuple[Controls, float]] = field(default_factory=list, init=False)
 
     @cached_property
     def overall(self) -> OverallDamage:
         overall = survey_damage(self.plan.source, self.estimator, self.repair)
-        self.announce(overall.usual)
+        self.announce(overall.usual, overall.live_action)
         return overall
 
     @property
@@ -96,7 +97,7 @@ class DamageTracker:
                 continue
             held = self.follow(first, ahead, is_new)
             if held != first or self.usual is None:
-                self.announce(held, self.describe_place(group))
+                self.announce(held, self.overall.live_action, self.describe_place(group))
             first = held if is_new else limit_blur(first, [group.found])
             for number, frame in enumerate(group.frames, 1):
                 yield replace(frame, damage=interpolate_damage(first, held, number / len(group.frames)))
@@ -134,14 +135,16 @@ class DamageTracker:
         time_s = float(self.plan.info.since_start(group.frames[0].pts))
         return f" in the scene at {time_s:.1f} s" if group.cut else f" from {time_s:.1f} s on"
 
-    def announce(self, found: Controls | None, where: str = "") -> None:
+    def announce(self, found: Controls | None, live_action: float, where: str = "") -> None:
         """Report the video's damage, and that of the first part that is treated otherwise."""
         if found is None or len(self.reported) >= 2:
             return
-        if (chosen := chosen_controls(self.options, found, video=self.calibration)) not in self.reported:
-            message = describe_repairs(self.options, found, video=self.calibration, where=where)
+        controls = chosen_controls(self.options, found, video=self.calibration)
+        strength = choose_strength(self.options, found, False, self.calibration, live_action)
+        if (controls, strength) not in self.reported:
+            message = describe_repairs(self.options, found, False, self.calibration, where, live_action)
             self.report(Remark(f"{message}; more may follow", message.brief) if self.reported else message)
-            self.reported.append(chosen)
+            self.reported.append((controls, strength))
 
 
 def list_estimates(groups: Sequence[Group]) -> list[Controls]:
@@ -173,7 +176,8 @@ def interpolate_damage(first: Controls, last: Controls, share: float) -> Control
 def create_tracker(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job | None = None) -> DamageTracker | None:
     """Return what the automatic controls need, if any is on. Live video has no time for the restoration network."""
     options = [upscaler.options, *(shot.images(upscaler.options) for shot in scenes.shots)]
-    if upscaler.estimator is None or plan.options.realtime or not any(map(is_automatic, options)):
+    is_needed = any(needs_damage(one, upscaler.calibration) for one in options)
+    if upscaler.estimator is None or plan.options.realtime or not is_needed:
         return None
 
     def carried(start: int) -> Controls | None:

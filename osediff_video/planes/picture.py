@@ -113,9 +113,9 @@ class Picture(Unrounded):
         """Return the network's share. Without upscaling it errs as much as a source that is only compressed."""
         options = self.model.options
         if self.doubled is None or self.size != self.planes.y.shape or self.model.is_pinned:
-            return options.strength
+            return options.base_strength
         damage = max(Controls(**given_controls(options))._replace(deblock=0))
-        return options.strength * float(np.interp(damage, (LEAST_DENOISE, 0.2), (0.5, 1)))
+        return options.base_strength * float(np.interp(damage, (LEAST_DENOISE, 0.2), (0.5, 1)))
 
     @property
     def is_adjusted(self) -> bool:

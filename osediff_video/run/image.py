@@ -105,8 +105,9 @@ def hash_settings(order: Order, upscaler: Upscaler, as_published: AsPublished | 
     if as_published or order.stages or order.options.uncertainty:
         return ""
     preset = order.options.from_preset
-    usual = vars(read_preset(preset).image if preset else DEFAULTS)
-    options = vars(upscaler.options) | {"batch": None}
+    base = read_preset(preset).image if preset else DEFAULTS
+    usual = vars(base) | {"strength": base.base_strength}  # for an image, auto is 1
+    options = vars(upscaler.options) | {"batch": None, "strength": upscaler.options.base_strength}
     asked = {name: value for name, value in options.items() if value != usual[name]}
     model = bundled_names(upscaler)[:1] or upscaler.identity
     text = json.dumps([asked, preset, order.options.size, order.options.record, model], sort_keys=True)

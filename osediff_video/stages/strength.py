@@ -22,7 +22,7 @@ from osediff_video.types import Frame, Planes
 
 @dataclass
 class Strength(Stage):
-    """Blend each result with its source, resized with Lanczos: by `--strength`, and further for soft live action."""
+    """Blend each result with its source, resized with Lanczos: by `--strength`, whose auto follows the picture."""
 
     scenes: SceneOverrides
     context = LiveActionMeter.context
@@ -33,7 +33,7 @@ class Strength(Stage):
         for frame in frames:
             model = self.scenes.at(frame).upscaler
             live_action = meter.measure(read_yuv(frame.source, frame.source.size)[0])
-            strength = model.options.strength * (1 - live_action * model.source_share)
+            strength = model.options.base_strength * (1 - live_action * model.source_share)
             yield frame if strength == 1 else blend_with_source(frame, strength)
 
 

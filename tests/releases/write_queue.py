@@ -15,7 +15,13 @@ from cli.web_ui.request import Request
 ENTRIES = {
     "done": {"size": "x2"},
     "paused": {"size": "1080p", "preset": "dvd", "model": "lite-faithful", "crf": 20.0, "start": "1", "end": "2.5"},
-    "running": {"size": "x2", "model": "lite-x2-fast", "strength": 0.5, "steadiness": 0.0, "codec": "h264"},
+    "running": {
+        "size": "x2",
+        "model": "lite-x2-fast",
+        "restoration": {"strength": 0.5},
+        "steadiness": 0.0,
+        "codec": "h264",
+    },
 }
 
 

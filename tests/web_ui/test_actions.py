@@ -60,8 +60,7 @@ CHOICES = {
     "size": ["x2", "x1.5", "1080p", "auto"],
     "prefilter": [None, "deh264"],
     "codec": [None, "x265"],
-    "strength": [1.0, 0.35],
-    "restoration": [{}, {"denoise": 0.0, "dehalo": 0.45}],
+    "restoration": [{}, {"denoise": 0.0, "dehalo": 0.45}, {"strength": 1.0}, {"strength": 0.35}],
     "steadiness": [0.7, 0.3, 0],
     "deinterlace": ["auto", "fields", "on", "off"],
     "crf": [None, 21.0],
@@ -90,7 +89,9 @@ def test_the_command_shown_asks_for_what_the_page_does(name, tmp_path):
 
 
 def test_the_command_for_an_image_is_that_for_images():
-    request = Request("/in.png", "/out.png", is_image=True, size="x3", strength=0.5, steadiness=0, crf=3.0)
+    request = Request(
+        "/in.png", "/out.png", is_image=True, size="x3", restoration={"strength": 0.5}, steadiness=0, crf=3.0
+    )
     assert " ".join(request.words()) == "osediff-video image /in.png -o /out.png --scale 3 --strength 0.5"
 
 

@@ -70,7 +70,8 @@ def test_rare_settings_are_folded_and_tell_when_they_are_set(page):
     for words in ("--preset-file film-scan", "--codec x265"):
         command_has(page, words)
     planned = page.get_by_role("region", name="Restoration").locator(".automatic").count()
-    assert button(page, "More restoration settings").inner_text() == f"More ({3 + planned} in use)"
+    assert button(page, "More restoration settings").inner_text() == f"More ({2 + planned} in use)"
+    assert control(page, "Strength").input_value() == "0.8"
     unfold(page, "restoration")
     control(page, "Exact colours").uncheck()
     command_has(page, "--no-keep-tones")

@@ -39,7 +39,8 @@ def measure_degradation_of_image(image: ImageArray) -> Values:
 
 def map_strength(image: ImageArray, options: UpscaleOptions) -> Values | float:
     """Return the share of a model's result: the strength, times the degradation of each pixel if adaptive."""
-    return np.float32(options.strength) * measure_degradation_of_image(image) if options.adaptive else options.strength
+    strength = options.base_strength
+    return np.float32(strength) * measure_degradation_of_image(image) if options.adaptive else strength
 
 
 def average_window(plane: Values) -> Values:

@@ -6,11 +6,18 @@ from image_core.kinds import CASCADE
 from image_core.networks.compact.photo_estimator import estimate_image_damage
 from image_core.networks.compact.weights import read_estimator
 from image_core.options.arguments import AnyPath, check_arguments
-from image_core.options.controls import USUAL_CALIBRATION, Calibration, Controls, chosen_controls, describe
+from image_core.options.controls import (
+    USUAL_CALIBRATION,
+    Calibration,
+    Controls,
+    choose_strength,
+    chosen_controls,
+    describe,
+)
 from image_core.options.upscale import Engine, Precision, UpscaleOptions, with_defaults
 from image_core.upscalers.cascade import Cascade
 from osediff_video.images.image_file import read_image
-from osediff_video.pipeline.damage import find_damage
+from osediff_video.pipeline.damage import OverallDamage, survey_damage
 from osediff_video.pipeline.samples import PairRepair
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.planning.resolve import resolve_job
@@ -26,6 +33,7 @@ class Damage:
     defaults: the numbers that the model takes for controls at auto, whatever is found.
     is_cascade: the model is an x4 one, for which auto chooses other values.
     keeps_size: the video is not upscaled, so auto changes less.
+    live_action: 1 for live action, down to 0 for a drawing, whose strength auto never lowers.
     """
 
     amounts: tuple[float, float, float, float]
@@ -33,6 +41,7 @@ class Damage:
     defaults: dict[str, float] | None = None
     is_cascade: bool = False
     keeps_size: bool = False
+    live_action: float = 1.0
 
     @property
     def _calibration(self) -> Calibration:
@@ -50,13 +59,21 @@ class Damage:
         options = self._complete(options)
         return chosen_controls(options, Controls(*self.amounts), self.is_image, self._calibration)._asdict()
 
+    def strength(self, options: UpscaleOptions | None = None) -> float:
+        """Return the strength that a job uses, except in scenes that differ.
+
+        options: a strength that is set to a number keeps it.
+        """
+        options = self._complete(options)
+        return choose_strength(options, Controls(*self.amounts), self.is_image, self._calibration, self.live_action)
+
     def describe(self, options: UpscaleOptions | None = None) -> str:
         """Return the damage that was found and the controls that are used, as a job reports them.
 
         options: as for `controls`.
         """
         options = self._complete(options)
-        return describe(options, Controls(*self.amounts), self.is_image, self._calibration)
+        return describe(options, Controls(*self.amounts), self.is_image, self._calibration, self.live_action)
 
 
 @check_arguments
@@ -85,10 +102,13 @@ def estimate_damage(
         return None
     if isinstance(plan, ImagePlan):
         file = read_image(plan.source)
-        found = estimate_image_damage(file.model_input, file.visible_part)
+        overall = OverallDamage(estimate_image_damage(file.model_input, file.visible_part))
     else:
         repair = PairRepair(plan.options, deinterlacer=bundle.config.deinterlacer)
-        found = find_damage(plan.source, read_estimator(base), repair)
+        overall = survey_damage(plan.source, read_estimator(base), repair)
+    if overall.usual is None:
+        return None
     keeps_size = isinstance(plan, VideoPlan) and plan.upscaled_size == plan.source_format.size
     is_cascade = bundle.config.kind == CASCADE
-    return found and Damage(found, isinstance(plan, ImagePlan), bundle.config.defaults, is_cascade, keeps_size)
+    is_image = isinstance(plan, ImagePlan)
+    return Damage(overall.usual, is_image, bundle.config.defaults, is_cascade, keeps_size, overall.live_action)

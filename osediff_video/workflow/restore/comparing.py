@@ -78,6 +78,9 @@ def list_stored_forms(asked: Settings) -> Iterator[Settings]:
     if added := ADDED_IN_0_12_0.get(asked.preset.video.from_preset):
         given = {name: value for name, value in asked.preset.given.items() if name not in added}
         yield replace(asked, preset=replace(asked.preset, given=given))
+    named = {**asked.preset.given, **asked.values}
+    if named.get("strength") == "auto" and "auto" in (asked.preset.given.get("strength"), named.get("deblur")):
+        yield from list_stored_forms(replace(asked, values={**asked.values, "strength": 1.0}))  # presets up to 0.12.0
     if asked.values.keys() & set(BLEND):  # the web UI could name both
         both = {**{name: getattr(asked.video, name) for name in BLEND}, **asked.values}
         yield replace(asked, values=both)

@@ -35,7 +35,8 @@ from osediff_video.workflow.restore.settings import DEFAULT_MODEL, SPECS
 NAME = "restore-report.html"
 STATIC = Path(__file__).parent / "static"
 MOST_UNFOLDED = 8
-SOFTER = "--strength", "0.6"
+SOFTER_PHOTO = "--strength", "0.6"
+SOFTER_VIDEO = "--strength", "0.4"  # well below the least that auto chooses
 HOW_TO_REDO = "<p>To follow a suggestion, open the file in the web UI and accept its hint, or run the command.</p>\n"
 
 
@@ -146,7 +147,8 @@ def format_softer(restored: Restored, command: Sequence[str]) -> str:
     """Return how to make a result less sharp, folded; nothing if no model ran or the strength was chosen."""
     if restored.model_name in ("", "none") or "--strength" in command:
         return ""
-    advice = f"<p>Try {escape(name_controls(' '.join(SOFTER)))}.</p>\n" + format_command([*command, *SOFTER])
+    softer = SOFTER_VIDEO if restored.duration_s else SOFTER_PHOTO
+    advice = f"<p>Try {escape(name_controls(' '.join(softer)))}.</p>\n" + format_command([*command, *softer])
     return f'<details class="softer"><summary>Too sharp?</summary>{advice}</details>\n'
 
 

@@ -10,6 +10,7 @@ from image_core.options.controls import (
     KINDS,
     USING,
     Controls,
+    choose_strength,
     chosen_controls,
     describe,
     describe_repairs,
@@ -31,7 +32,9 @@ def test_words_and_numbers_agree(given, is_image, row):
         assert said == {kind: (amount, word) for kind, amount, word in expected if amount}
         chosen = chosen_controls(options, found, is_image, CALIBRATIONS[row])
         flags, _, reasons = using.partition(" (")
-        assert flags == chosen.flags and all(name in reasons for name in given)
+        strength = choose_strength(options, found, is_image, CALIBRATIONS[row], 1)
+        assert flags == f"{chosen.flags} --strength {strength:g}" and all(name in reasons for name in given)
+        assert ("strength" in reasons) == (strength < 1)
         brief = describe_repairs(options, found, is_image, CALIBRATIONS[row]).brief
         assert not re.search(r"\d|--", brief) and ("nothing" in brief) == (not any(chosen)), (found, chosen)
         assert all(control or kind not in brief for kind, control in zip(KINDS, chosen, strict=True))

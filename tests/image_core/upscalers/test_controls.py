@@ -49,7 +49,7 @@ def texture(height=96, width=128, seed=0):
 )
 def test_wrong_values_are_refused(wrong):
     (name,) = wrong
-    with pytest.raises(ValueError, match=f"{name} must be from"):
+    with pytest.raises(ValueError, match=f"{name} must be (auto or a number )?from"):
         UpscaleOptions(**wrong)
 
 

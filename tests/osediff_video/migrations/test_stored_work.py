@@ -141,7 +141,7 @@ def test_a_job_goes_on_with_the_defaults_that_it_was_begun_with(work, monkeypatc
     values = read_sealed(path)
     assert values["settings"].pop("draws") == 8  # now a setting that is younger than the job
     values["settings"]["temporal_strength"] = 0.5
-    values |= {"format": 4, "program": "0.3.0", "usual": "temporal_strength, codec, pix_fmt, frames, seed"}
+    values |= {"format": 4, "program": "0.3.0", "usual": "strength, temporal_strength, codec, pix_fmt, frames, seed"}
     write_sealed(path, values)
     monkeypatch.setitem(BEFORE_IT_EXISTED, "draws", 3)
     seen = []

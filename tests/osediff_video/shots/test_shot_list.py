@@ -226,7 +226,7 @@ def test_what_the_file_says_is_part_of_the_job(video, generator):
         ("[[shot]]\nnumber = 1\nprompt = 3", "prompt must be a string"),
         ('[[shot]]\nstart = "later"', "expected a time"),
         ("[[shot]]\nstart = -1", "expected a time"),
-        ("[[shot]]\nnumber = 1\nstrength = 3", "table 1: strength must be from 0 to 2"),
+        ("[[shot]]\nnumber = 1\nstrength = 3", "table 1: strength must be auto or a number from 0 to 2"),
         ("[[shot]]\nnumber = 1\nguidance = nan", "guidance must be from 1"),
         ("[[shot]]\nnumber = 1\ntemporal_strength = 1", "temporal_strength must be above 0"),
         ('[[shot]]\nnumber = 1\ncolor_fix = "x"', "color_fix must be one of"),

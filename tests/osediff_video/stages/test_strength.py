@@ -13,7 +13,18 @@ from PIL import Image
 from cli.main import cli
 from image_core.images import resize_bicubic
 from image_core.options.controls import CALIBRATIONS, Controls
-from osediff_video import Encoding, UpscaleOptions, VideoOptions, restore, upscale, upscale_frames, upscale_image
+from osediff_video import (
+    Encoding,
+    UpscaleOptions,
+    VideoOptions,
+    estimate_damage,
+    load_upscaler,
+    probe,
+    restore,
+    upscale,
+    upscale_frames,
+    upscale_image,
+)
 from tests.support.media_files import read
 from tests.support.tiny_compact import pan, write_clip
 
@@ -75,8 +86,37 @@ def test_auto_blends_soft_live_action_as_its_message_says_but_no_drawing(picture
     automatic = run()
     [found] = [message for message in messages if "using:" in message]
     flags = {name: float(value) for name, value in re.findall(r"--(\w+) ([\d.]+)", found)}
-    assert flags["strength"] < 0.7
-    assert np.abs(automatic - run(**flags if is_live_action else flags | {"strength": 1})).max() <= 1
+    assert flags["strength"] < 0.7 if is_live_action else flags["strength"] == 1
+    assert flags["strength"] == estimate_damage(probe(source), model="lite").strength()
+    assert np.abs(automatic - run(**flags)).max() <= 1
+    del flags["strength"]
+    assert np.array_equal(automatic, run(**flags))
+
+
+@pytest.mark.integration
+def test_lowering_deblur_never_raises_the_edge_energy(tmp_path):
+    source = write_clip(tmp_path / "in.mkv", 2 * [cv2.GaussianBlur(pan(1, 96, 128)[0], (0, 0), 1)])
+    damage = estimate_damage(probe(source), model="lite")
+    automatic = damage.controls()["deblur"]
+    assert damage.strength() < 0.7 and automatic > 0.25
+    model = load_upscaler("lite")
+
+    def measure_edges(deblur):
+        how = {"encoding": Encoding("ffv1"), "video": VideoOptions(grain=0), "overwrite": True}
+        result = upscale(source, tmp_path / "out.mkv", model=model.with_options(UpscaleOptions(deblur=deblur)), **how)
+        luma = np.float32(read(result.target)[-1].planes.y)
+        return sum(np.square(np.diff(luma, axis=axis)).mean() for axis in (0, 1))
+
+    # below 0.2, the generator's share falls too
+    energies = [measure_edges(deblur) for deblur in ("auto", automatic - 0.05, 0.2, 0.1, 0)]
+    assert energies == sorted(energies, reverse=True)
+
+
+def test_the_message_on_an_image_names_the_given_strength():
+    said = []
+    noisy = np.random.default_rng(0).normal(pan(1, 64, 64)[0], 12).clip(0, 255).astype(np.uint8)
+    load_upscaler("lite", UpscaleOptions(strength=0.5), report=said.append)([noisy])
+    assert any("--strength 0.5 (strength is fixed" in message for message in said)
 
 
 @pytest.mark.parametrize(
