@@ -134,7 +134,7 @@ def average_rows(plane: Floats, count: int) -> Floats:
     return np.stack([plane[top : top + count].mean(0) for top in range(0, len(plane), count)])
 
 
-def extract_low_frequencies(plane: Floats) -> Floats:
+def extract_low_frequencies(plane: Array) -> Array:
     """Return what five a-trous levels of a 3 x 3 binomial filter leave."""
     for level in range(WAVELET_LEVELS):
         plane = smooth_plane(plane, 2**level)

@@ -82,10 +82,16 @@ def make_lanczos_filter(old: int, new: int, channels: int) -> Filter:
     return make_resizing_filter(old, new, channels, evaluate_lanczos, lobes=3)
 
 
-def make_resizing_filter(old: int, new: int, channels: int, kernel: Kernel, lobes: int) -> Filter:
+@lru_cache(16)
+def make_fixed_point_filter(old: int, new: int, channels: int) -> Filter:
+    """Do as `make_bicubic_filter`, with the weights that Pillow has for images of 8 bits."""
+    return make_resizing_filter(old, new, channels, evaluate_cubic, lobes=2, bits=22)
+
+
+def make_resizing_filter(old: int, new: int, channels: int, kernel: Kernel, lobes: int, bits: int = 0) -> Filter:
     """Return Pillow's filter, which leaves out the taps past the edges."""
     places, taps = sample_kernel(kernel, lobes, (np.arange(new) + 0.5) * old / new - 0.5, old / new)
-    return interleave_taps(places, taps * (places >= 0) * (places < old), channels)
+    return interleave_taps(places, taps * (places >= 0) * (places < old), channels, bits)
 
 
 def make_shifting_filter(kernel: Kernel, lobes: int, centres: NDArray[Any], step: float) -> Filter:
@@ -103,10 +109,11 @@ def sample_kernel(kernel: Kernel, lobes: int, centres: NDArray[Any], step: float
     return places, kernel((places - centres[:, None]) / width)
 
 
-def interleave_taps(places: NDArray[Any], taps: NDArray[Any], channels: int) -> Filter:
-    """Return the filter with these taps, normalized, for each of the alternating channels."""
+def interleave_taps(places: NDArray[Any], taps: NDArray[Any], channels: int, bits: int = 0) -> Filter:
+    """Return the filter with these taps, normalized, for each of the alternating channels. bits: of fixed point."""
+    taps = taps / taps.sum(1, keepdims=True)
     weights = np.zeros((len(taps), channels * taps.shape[1]), np.float32)
-    weights[:, ::channels] = taps / taps.sum(1, keepdims=True)
+    weights[:, ::channels] = np.rint(taps * 2**bits) / 2**bits if bits else taps
     starts = (channels * places[:, :1] + np.arange(channels)).ravel()
     return Filter(starts.astype(np.int32), weights.repeat(channels, 0), is_shift=False)
 

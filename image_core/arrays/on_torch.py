@@ -9,6 +9,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from image_core.arrays.filters import make_fixed_point_filter
 from image_core.arrays.placement import Device, move
 
 FUNCTIONS: dict[np.ufunc, Callable[[Tensor, Any], Tensor]] = {
@@ -22,12 +23,12 @@ FUNCTIONS: dict[np.ufunc, Callable[[Tensor, Any], Tensor]] = {
 }
 
 
-def filter_rows(plane: Tensor, axis: Any) -> Tensor:
+def filter_rows(plane: Tensor, axis: Any, dtype: torch.dtype = torch.float32) -> Tensor:
     """Apply a `Filter` down a plane. A bag of embeddings is a weighted sum of rows, in one pass."""
     if axis is None:
         return plane
     rows, offsets, weights = upload_taps(axis, len(plane), plane.device)
-    return torch.embedding_bag(plane.contiguous().float(), rows, offsets, False, 0, False, weights)[0]
+    return torch.embedding_bag(plane.contiguous().to(dtype), rows, offsets, False, 0, False, weights.to(dtype))[0]
 
 
 @lru_cache(256)
@@ -59,6 +60,16 @@ def resize(image: Tensor, size: Sequence[int], mode: str) -> Tensor:
     resized = F.interpolate(to_batch(image), tuple(size), mode=mode)[0].permute(1, 2, 0)
     values = resized.reshape(*size, *image.shape[2:])
     return quantize(values, None if image.is_floating_point() else 8 * image.itemsize)
+
+
+def resize_as_pillow(image: Any, size: Sequence[int]) -> Any:
+    """Resize (H, W, 3) of uint8 to the same bits as Pillow's bicubic filter, which rounds after each pass."""
+
+    def apply(plane: Tensor, axis: Any) -> Tensor:
+        return (filter_rows(plane, axis, torch.float64) + 0.5).clamp(0, 255).to(torch.uint8)
+
+    wide = apply(image.flatten(1).T, make_fixed_point_filter(image.shape[1], size[1], 3)).T
+    return apply(wide, make_fixed_point_filter(len(image), size[0], 1)).reshape(*size, 3)
 
 
 def to_batch(image: Tensor) -> Tensor:

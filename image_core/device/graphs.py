@@ -58,11 +58,12 @@ class Replayed:
         slots = [one.clone() for one in inputs]
         # all share one pool: that of a dropped graph stays reserved, and each scene may bring a new network
         other = next((graph for graph, device in _ALIVE.items() if device == stream.device), None)
+        pool = other.pool() if other else None
         graph = torch.cuda.CUDAGraph()
         stream.wait_stream(torch.cuda.current_stream(stream.device))
         with torch.cuda.stream(stream):
             self.function(*slots)  # libraries set themselves up, which cannot be captured
-            graph.capture_begin(other and other.pool(), capture_error_mode="thread_local")  # other threads go on
+            graph.capture_begin(pool, capture_error_mode="thread_local")  # other threads go on using the GPU
             try:
                 output = self.function(*slots)
             finally:

@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 from torch import Tensor
 
 from image_core.errors import NotFiniteError
+from image_core.images import check_finite
 
 
 def upload(arrays: Sequence[NDArray[Any]], device: torch.device | str) -> list[Tensor]:
@@ -51,15 +52,18 @@ def unpack[Packed: Any](packed: Packed, like: Sequence[Any]) -> list[Packed]:
 
 def upload_images(images: Sequence[Any], device: torch.device) -> Tensor:
     """Return arrays or tensors, (H, W, C) each, as one tensor (B, C, H, W), channels last in memory."""
-    there = [image if isinstance(image, Tensor) else upload([image], device)[0] for image in images]
-    return (torch.stack(there) if len(there) > 1 else there[0][None]).permute(0, 3, 1, 2)
+    if isinstance(images[0], Tensor):
+        batch = torch.stack(list(images)) if len(images) > 1 else images[0][None]
+    else:
+        (batch,) = upload([np.stack(images) if len(images) > 1 else images[0][None]], device)
+    return batch.permute(0, 3, 1, 2)
 
 
 def download_images(images: Tensor, like: Any = None) -> list[Any]:
     """Undo `upload_images`. They stay on the device if `like` is a tensor. Raises NotFiniteError."""
-    check_result(images)
     if not isinstance(like, Tensor):
-        return list(download([images.permute(0, 2, 3, 1)])[0])
+        return [check_finite(array, index) for index, array in enumerate(download([images.permute(0, 2, 3, 1)])[0])]
+    check_result(images)
     with torch.inference_mode(False):  # or later steps could not change them in place
         return [image.permute(1, 2, 0).clone(memory_format=torch.contiguous_format) for image in images]
 

@@ -6,13 +6,10 @@ from numpy.typing import NDArray
 
 from image_core.arrays.color import fix_colors
 from image_core.arrays.expression import Expression, mix, read_plane, sum_weighted
-from image_core.arrays.filters import make_bicubic_filter, read_bicubic, stretch
-from image_core.arrays.placement import gather, get_device, split_channels
+from image_core.arrays.filters import read_bicubic, stretch
+from image_core.arrays.placement import gather, get_device, move, split_channels, to_host
 from image_core.device.memory import Size
 from image_core.images import LUMA, ImageArray, Values, peak, resize_bicubic
-
-HALF_UP = 1e-4
-"""Pillow rounds halves up, and an expression to even."""
 
 
 def upsample(image: ImageArray, size: Size) -> Values:
@@ -22,10 +19,14 @@ def upsample(image: ImageArray, size: Size) -> Values:
 
 
 def resize_eight_bit(image: ImageArray, size: Size) -> ImageArray:
-    if get_device(image) is None or image.shape[:2] == size:
-        return resize_bicubic(image, *size)
-    wide = (read_plane(get_rows(image), None, make_bicubic_filter(image.shape[1], size[1], 3)) + HALF_UP).compute(8)
-    return (read_plane(wide, make_bicubic_filter(len(image), size[0], 1)) + HALF_UP).compute(8).reshape(*size, 3)
+    device = get_device(image)
+    if image.shape[:2] == size:
+        return image
+    if device is None or size[0] < len(image):  # for fewer rows, Pillow may swap its two passes
+        return move(resize_bicubic(to_host(image), *size), device)
+    from image_core.arrays.on_torch import resize_as_pillow
+
+    return resize_as_pillow(image, size)
 
 
 def get_rows(image: NDArray[Any]) -> NDArray[Any]:

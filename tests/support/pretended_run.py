@@ -217,8 +217,7 @@ def bundled() -> dict[str, object]:
         (stages, expected), _ = list_chain(words, "cpu"), transfers()
         own, frames = list_chain(words, KIND)
         results[f"stages {name}"], results[f"video {name}"] = [stages, own], differing(expected, frames)
-        crossed = {line: count for line, count in transfers().items() if "transfer.py" in line or "on_torch" in line}
-        downloads = sum(count for line, count in crossed.items() if line.startswith("down"))
+        downloads = sum(count for line, count in transfers().items() if line.startswith("down"))
         results[f"downloads {name}"] = downloads / len(frames)
         if "x2" in name:
             results[f"half {name}"] = differing(frames, video([*words, "--precision", "fp16"], KIND))

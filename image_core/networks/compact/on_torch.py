@@ -10,6 +10,7 @@ from torch import Tensor
 from image_core.arrays.placement import get_device, move, to_host
 from image_core.device.graphs import Replayed
 from image_core.device.transfer import check_result
+from image_core.images import check_finite
 from image_core.networks.compact import step
 from image_core.networks.compact.doubler import Doubled, Floats, FrameInput, in_tiles
 from image_core.networks.compact.network import CompactNetwork
@@ -47,9 +48,12 @@ class TorchDoubler:
             packed = double(
                 *(None if one is None else move(one, device).reshape(1, -1, *one.shape[-2:]) for one in planes)
             )
-        check_result(packed[None])
-        # the copy is an ordinary tensor, which later steps may change in place
-        result: Any = packed.clone() if get_device(frame.luma) else to_host(packed)
+        result: Any
+        if get_device(frame.luma) is None:
+            result = check_finite(to_host(packed))
+        else:
+            check_result(packed[None])
+            result = packed.clone()  # an ordinary tensor, which later steps may change in place
         height, width = frame.luma.shape
         return result[:4].reshape(2 * height, 2 * width), result[4:]
 

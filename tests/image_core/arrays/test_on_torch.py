@@ -78,13 +78,10 @@ def test_rounding_clips_and_takes_halves_to_even(bit_depth, device):
     assert made.tolist() == expected.tolist()
 
 
-@pytest.mark.parametrize("scale", [2, 4])
-def test_an_image_of_8_bits_is_rounded_as_by_pillow(scale, device):
+@pytest.mark.parametrize("size", [(104, 152), (208, 304), (131, 76), (40, 100)])
+def test_an_image_of_8_bits_is_rounded_as_by_pillow(size, device):
     image = round_image(draw(52, 76, 3), 8)
-    size = 52 * scale, 76 * scale
-    differences = 127.5 * np.abs(to_host(upsample(move(image, device), size)) - upsample(image, size))
-    assert differences.max() < 1.01
-    assert (differences > 0.5).mean() < 1e-3
+    assert np.abs(to_host(upsample(move(image, device), size)) - upsample(image, size)).max() < 1e-6
 
 
 def test_a_result_is_no_view_of_its_operand(device):

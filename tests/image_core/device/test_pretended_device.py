@@ -71,13 +71,15 @@ def test_images_and_videos_are_those_of_the_cpu_and_little_crosses(kind, folder)
     results = measured(kind, "quick", folder)
     check(results, "image")
     check(results, "video")
-    assert results["threads"] <= (2 if kind == "cuda" else 1)  # an Apple GPU bears no two at once
+    if kind == "cuda":  # frames stay there, for all stages; see tests/osediff_video/test_devices.py
+        return
+    assert results["threads"] <= 1  # an Apple GPU bears no two at once
     crossed = {"up": 0, "down": 0, "wait": 0}
     for line, count in results["transfers"].items():
         if not any(part in line for part in ONCE):
             crossed[line.split()[0]] += count
     assert crossed["up"] <= 1 and crossed["down"] <= 1, results["transfers"]  # five frames are one batch
-    assert crossed["wait"] <= crossed["down"] + (crossed["up"] if kind == "mps" else 0), results["transfers"]
+    assert crossed["wait"] <= crossed["down"] + crossed["up"], results["transfers"]
 
 
 @pytest.mark.slow
@@ -126,8 +128,10 @@ def test_every_bundled_model_has_the_stages_and_the_frames_of_the_cpu(kind, fold
     assert all(on_cpu == on_gpu for on_cpu, on_gpu in chains), results
     check(results, "video")
     assert all(value[0] <= 1 for name, value in results.items() if name.startswith("half")), results
-    for name, downloads in results.items():  # once from each network
-        assert not name.startswith("downloads") or 0 < downloads <= (1 if "x2" in name else 2), results
+    for name, downloads in results.items():  # once from each network; on CUDA frames stay there instead
+        assert kind == "cuda" or not name.startswith("downloads") or 0 < downloads <= (1 if "x2" in name else 2), (
+            results
+        )
 
 
 @pytest.mark.slow
