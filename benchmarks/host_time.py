@@ -91,12 +91,14 @@ def main() -> None:
     ctypes.CDLL(None).mallopt(MMAP_MAX, 0)
     ctypes.CDLL(None).mallopt(TRIM_THRESHOLD, -1)
     stage.trim_heap = lambda: None
+    pretended.HOST_CLOCK.calibrate()
     parts = Parts()
     model = load_upscaler("auto", UpscaleOptions(given.scale), device="cuda", precision="fp32")
     with tempfile.TemporaryDirectory() as name:
         source = write_reduced(given.clip, Path(name, "in.mp4"), given.size[::-1], given.frames)
         parts.watch_chain()
         pretended.COUNTS.clear()
+        pretended.HOST_CLOCK.operations.clear()
         upscale(source, Path(name, "out.mp4"), model=model, video=VideoOptions(temporal=given.temporal))
     waits = sum(count for line, count in pretended.COUNTS.items() if line.startswith("wait"))
     row = {

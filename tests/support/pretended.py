@@ -49,8 +49,8 @@ class OnDevice(Tensor):
 class HostClock(threading.local):
     """Tell a thread's CPU time as on a real device: without the arithmetic, and with `OPERATION_S` for each launch."""
 
-    spared: ClassVar[collections.Counter[int]] = collections.Counter()
     operations: ClassVar[collections.Counter[int]] = collections.Counter()
+    dispatch_s: ClassVar[float] = 0.0
     own = 0.0
 
     def now(self) -> float:
@@ -66,7 +66,14 @@ class HostClock(threading.local):
 
     def spare(self, seconds: float) -> None:
         self.own += seconds
-        self.spared[threading.get_ident()] += seconds  # type: ignore[assignment]
+
+    def calibrate(self, calls: int = 20_000) -> None:
+        """Measure what it takes to enter the simulation. Reading a shape costs a real tensor next to nothing."""
+        tensor = torch.zeros(1, device="cuda")
+        began = self.now()
+        for _ in range(calls):
+            _ = tensor.shape
+        HostClock.dispatch_s = (self.now() - began) / calls
 
     def charge(self) -> None:
         self.spare(-OPERATION_S)
@@ -158,7 +165,7 @@ class Pretended(TorchFunctionMode):
         result = self.route(func, args, dict(kwargs or {}))
         if any(isinstance(tensor, OnDevice) for tensor in found((args, result))):
             launches = bool(list(found(result))) or func is Tensor.__setitem__
-            HOST_CLOCK.spare(HOST_CLOCK.now() - began)
+            HOST_CLOCK.spare(HOST_CLOCK.now() - began + HOST_CLOCK.dispatch_s)
             if launches:
                 HOST_CLOCK.charge()
         return result
