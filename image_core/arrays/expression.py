@@ -6,7 +6,7 @@ Without the kernel, NumPy computes the same steps. If any plane is a tensor, tor
 """
 
 import struct
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from ctypes import c_float
 from dataclasses import dataclass, field
 from functools import cache, cached_property, reduce
@@ -130,7 +130,7 @@ class Expression:
         if (binding := shared_binding()) and result.size:
             evaluate_with_kernel(self.steps, binding, result, peak)
         else:
-            values = evaluate(self.steps, read_with_numpy, apply_with_numpy)
+            values = evaluate_with_numpy(self.steps)
             result[:] = values if bit_depth is None else np.rint(values.clip(0, peak))
         return result
 
@@ -188,17 +188,6 @@ def pack_plane(plane: NDArray[Any]) -> bytes:
     return PLANE.pack(get_address(plane), *plane.shape, plane.strides[0], plane.strides[1] // size, size)
 
 
-def evaluate(steps: Sequence[Read | Operation], read: Callable[[Read], Array], apply: Callable[..., Array]) -> Array:
-    stack = []
-    for step in steps:
-        if isinstance(step, Read):
-            stack.append(read(step))
-        else:
-            other = stack.pop() if step.number is None else step.number
-            stack[-1] = apply(step.function, stack[-1], other)
-    return stack[0]
-
-
 def evaluate_with_torch(steps: Sequence[Read | Operation], bit_depth: int | None, device: Device) -> Array:
     from image_core.arrays import on_torch
 
@@ -208,18 +197,20 @@ def evaluate_with_torch(steps: Sequence[Read | Operation], bit_depth: int | None
             step.uploaded[device] = move(step.plane, device)
         return on_torch.filter_plane(step.uploaded[device], step.down, step.across)
 
-    values = evaluate(steps, read, lambda function, *operands: on_torch.FUNCTIONS[function](*operands))
-    values = on_torch.quantize(values, bit_depth)
+    values = on_torch.quantize(on_torch.evaluate(steps, read), bit_depth)
     return values.clone() if values is cast(Read, steps[0]).plane else values.contiguous()
 
 
-def read_with_numpy(step: Read) -> Floats:
-    plane, down, across = step.for_host
-    return filter_rows(filter_rows(plane, down).T, across).T
-
-
-def apply_with_numpy(function: np.ufunc, *operands: Array) -> Floats:
-    return function(*operands[: function.nin])
+def evaluate_with_numpy(steps: Sequence[Read | Operation]) -> Floats:
+    stack = []
+    for step in steps:
+        if isinstance(step, Read):
+            plane, down, across = step.for_host
+            stack.append(filter_rows(filter_rows(plane, down).T, across).T)
+        else:
+            other = stack.pop() if step.number is None else step.number
+            stack[-1] = step.function(*(stack[-1], other)[: step.function.nin])
+    return stack[0]
 
 
 def filter_rows(plane: NDArray[Any], axis: Filter | None) -> Floats:

@@ -9,7 +9,6 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from image_core.arrays.filters import make_fixed_point_filter
 from image_core.arrays.placement import Device, move
 
 FUNCTIONS: dict[np.ufunc, Callable[[Tensor, Any], Tensor]] = {
@@ -21,6 +20,31 @@ FUNCTIONS: dict[np.ufunc, Callable[[Tensor, Any], Tensor]] = {
     np.maximum: torch.clamp_min,
     np.absolute: lambda plane, _: plane.abs(),
 }
+
+
+def evaluate(steps: Sequence[Any], read: Callable[[Any], Tensor]) -> Tensor:
+    """Run the steps of an `Expression`. Two that torch has one kernel for take one pass over memory."""
+    stack: list[Tensor] = []
+    waiting = list(steps)
+    while waiting:
+        fused = 2
+        match waiting:
+            case [(np.multiply, float(gain)), (np.add, None), *_]:
+                result = torch.add(stack.pop(-2), stack.pop(), alpha=gain)
+            case [(np.multiply, None), (np.add, None), *_]:
+                result = torch.addcmul(stack.pop(-3), stack.pop(), stack.pop())
+            case [(np.maximum, float(least)), (np.minimum, float(most)), *_]:
+                result = stack.pop().clamp(least, most)
+            case [(function, number), *_]:
+                fused = 1
+                other = stack.pop() if number is None else number
+                result = FUNCTIONS[function](stack.pop(), other)
+            case _:
+                fused = 1
+                result = read(waiting[0])
+        stack.append(result)
+        del waiting[:fused]
+    return stack[0]
 
 
 def filter_rows(plane: Tensor, axis: Any, dtype: torch.dtype = torch.float32) -> Tensor:
@@ -62,14 +86,11 @@ def resize(image: Tensor, size: Sequence[int], mode: str) -> Tensor:
     return quantize(values, None if image.is_floating_point() else 8 * image.itemsize)
 
 
-def resize_as_pillow(image: Any, size: Sequence[int]) -> Any:
-    """Resize (H, W, 3) of uint8 to the same bits as Pillow's bicubic filter, which rounds after each pass."""
-
-    def apply(plane: Tensor, axis: Any) -> Tensor:
-        return (filter_rows(plane, axis, torch.float64) + 0.5).clamp(0, 255).to(torch.uint8)
-
-    wide = apply(image.flatten(1).T, make_fixed_point_filter(image.shape[1], size[1], 3)).T
-    return apply(wide, make_fixed_point_filter(len(image), size[0], 1)).reshape(*size, 3)
+def filter_as_pillow(plane: Any, down: Any, across: Any) -> Any:
+    """Filter a plane of uint8 to the same bits as Pillow, which rounds halves up after each pass."""
+    for axis in (across, down):
+        plane = (filter_rows(plane.T, axis, torch.float64) + 0.5).clamp(0, 255).to(torch.uint8)
+    return plane
 
 
 def to_batch(image: Tensor) -> Tensor:

@@ -7,6 +7,7 @@ import json
 import sys
 import tempfile
 from pathlib import Path
+from unittest.mock import patch
 
 from tests.support import pretended
 
@@ -21,7 +22,8 @@ def compare(folder: Path, name: str, results: Path) -> dict[str, object]:
     expected = run_chain(folder, name, load_chain(folder, name, "cpu"), results / f"{name} cpu.mkv")
     model = load_chain(folder, name, "cuda")
     pretended.CROSSED.clear()
-    made = run_chain(folder, name, model, results / f"{name} cuda.mkv")
+    with patch("osediff_video.flow.estimate.default_threads", lambda: 16):  # so that analysis runs ahead in threads
+        made = run_chain(folder, name, model, results / f"{name} cuda.mkv")
     return {"difference": int(np.abs(made - expected).max()), "samples": made[0].size, "crossed": pretended.CROSSED[:]}
 
 

@@ -5,9 +5,9 @@ import pytest
 import torch
 
 from image_core.arrays.color import ColorStats, fix_colors
-from image_core.arrays.expression import read_plane
+from image_core.arrays.expression import read_plane, sum_weighted
 from image_core.arrays.filters import blur, read_area_mean, read_bicubic, stretch
-from image_core.arrays.placement import get_device, move, move_together, pad_to_latent, to_host
+from image_core.arrays.placement import get_device, move, move_together, pad_to_latent, split_channels, to_host
 from image_core.device.transfer import check_result
 from image_core.errors import NotFiniteError
 from image_core.upscalers.arrays import pull_back, upsample
@@ -39,6 +39,8 @@ OPERATIONS = {
         (abs(read_plane(image[..., 0]) - image[..., 1]) / 3).clip(0.1, image[..., 2] + 2).compute()
     ),
     "operand on the host": lambda image: (stretch(MASK, (52, 76)) * image[..., 0]).compute(),
+    "weighted sum": lambda image: sum_weighted(split_channels(image), (0.3, -2, 0.7), 5).clip(4, 6).compute(),
+    "product": lambda image: (read_plane(image[..., 0]) + read_plane(image[..., 1]) * image[..., 2]).compute(),
     "blur": lambda image: blur(image[..., 1], 2, 0.7).compute(),
     "upscale": lambda image: read_bicubic(image, (131, 200)).compute(),
     "reduce": lambda image: read_area_mean(image, (9, 31)).compute(),
