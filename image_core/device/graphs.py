@@ -1,14 +1,14 @@
 """Replay a function as a CUDA graph: one launch in place of the hundreds that its kernels would wait for."""
 
+import gc
 import threading
 from collections.abc import Callable, Iterable
+from contextlib import ExitStack
 from functools import lru_cache
 from weakref import WeakKeyDictionary
 
 import torch
 from torch import Tensor
-
-from image_core.device.memory import is_out_of_memory
 
 MAX_GRAPHS = 4
 """Of one function."""
@@ -34,13 +34,11 @@ class Replayed:
         key = *((one.shape, one.stride(), one.dtype) for one in inputs), *map(Tensor.data_ptr, self.weights)
         caller = torch.cuda.current_stream(inputs[0].device)
         stream = open_stream(inputs[0].device)
-        with _LOCK:
+        with CAPTURE_LOCK:
             if key not in self.graphs and self.can_capture:
                 try:
                     self.capture(key, inputs, stream)
-                except RuntimeError as error:  # with a library or a driver that cannot capture, only speed is lost
-                    if is_out_of_memory(error):
-                        raise
+                except RuntimeError:  # without the memory or the driver for it, only speed is lost
                     self.can_capture = False
                     caller.wait_stream(stream)
             if key not in self.graphs:
@@ -63,11 +61,14 @@ class Replayed:
         stream.wait_stream(torch.cuda.current_stream(stream.device))
         with torch.cuda.stream(stream):
             self.function(*slots)  # libraries set themselves up, which cannot be captured
-            graph.capture_begin(pool, capture_error_mode="thread_local")  # other threads go on using the GPU
-            try:
+            torch.cuda.empty_cache()  # the pool cannot take cached memory, nor free it during the capture
+            with ExitStack() as stack:
+                if gc.isenabled():  # collecting an old graph would break the capture
+                    gc.disable()
+                    stack.callback(gc.enable)
+                graph.capture_begin(pool, capture_error_mode="thread_local")  # other threads go on using the GPU
+                stack.callback(graph.capture_end)
                 output = self.function(*slots)
-            finally:
-                graph.capture_end()
         self.graphs[key] = graph, slots, output
         _ALIVE[graph] = stream.device
         if len(self.graphs) > MAX_GRAPHS:
@@ -75,7 +76,9 @@ class Replayed:
             del self.graphs[next(iter(self.graphs))]
 
 
-_LOCK = threading.RLock()
+CAPTURE_LOCK = threading.RLock()
+"""Also held by code that may synchronize the whole device, which would break a capture."""
+
 _ALIVE = WeakKeyDictionary[torch.cuda.CUDAGraph, torch.device]()
 
 

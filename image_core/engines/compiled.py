@@ -6,13 +6,14 @@ What was compiled once lies in a folder of the user's caches, where later runs f
 import logging
 import os
 from collections.abc import Callable
+from contextlib import nullcontext
 from dataclasses import dataclass
 
 import platformdirs
 import torch
 from torch import Tensor, nn
 
-from image_core.device.graphs import Replayed
+from image_core.device.graphs import CAPTURE_LOCK, Replayed
 from image_core.device.memory import is_out_of_memory
 from image_core.generator import Generator, dtype_of
 from image_core.networks.architecture import first_line
@@ -72,7 +73,8 @@ class CompiledPart:
             try:
                 self.compiled = self.compiled or self.replay(compile_function(self.function))
                 singles = (one.expand(len(inputs[0]), *one.shape[1:]).split(1) for one in inputs)
-                return torch.cat(list(map(self.compiled, *singles)))
+                with CAPTURE_LOCK if inputs[0].is_cuda else nullcontext():  # compiling times kernels
+                    return torch.cat(list(map(self.compiled, *singles)))
             except Exception as error:  # of a compiler, in any of its ways; an error of the model itself comes again
                 if is_out_of_memory(error):
                     raise
