@@ -52,10 +52,12 @@ def unpack[Packed: Any](packed: Packed, like: Sequence[Any]) -> list[Packed]:
 
 def upload_images(images: Sequence[Any], device: torch.device) -> Tensor:
     """Return arrays or tensors, (H, W, C) each, as one tensor (B, C, H, W), channels last in memory."""
-    if isinstance(images[0], Tensor):
-        batch = torch.stack(list(images)) if len(images) > 1 else images[0][None]
+    if len(images) == 1:
+        batch = (images[0] if isinstance(images[0], Tensor) else upload(images, device)[0])[None]
+    elif isinstance(images[0], Tensor):
+        batch = torch.stack(list(images))
     else:
-        (batch,) = upload([np.stack(images) if len(images) > 1 else images[0][None]], device)
+        (batch,) = upload([np.stack(images)], device)
     return batch.permute(0, 3, 1, 2)
 
 
