@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.arrays.expression import Expression, Filter, read_plane
+from image_core.arrays.placement import get_rows
 from image_core.kernel.binding import Floats
 
 Kernel = Callable[[NDArray[np.float64]], NDArray[np.float64]]
@@ -51,7 +52,7 @@ def make_linear_filter(old: int, new: int, channels: int = 1) -> Filter:
 
 def read_bicubic(image: NDArray[Any], size: Sequence[int]) -> Expression:
     """Resize (H, W) with Pillow's bicubic filter, or (H, W, C) as a plane in which the channels alternate."""
-    (height, width), rows = image.shape[:2], image.reshape(len(image), -1)
+    (height, width), rows = image.shape[:2], get_rows(image)
     if (height, width) == tuple(size):
         return read_plane(rows)
     across = make_bicubic_filter(width, size[1], math.prod(image.shape[2:]))
@@ -155,7 +156,7 @@ def make_mean_filter(samples: int, period: int) -> Filter:
 def read_area_mean(image: NDArray[Any], size: Sequence[int]) -> Expression:
     """Do as `read_bicubic`, by averaging. OpenCV is fast at that only where it halves both sides."""
     across = make_area_filter(image.shape[1], size[1], math.prod(image.shape[2:]))
-    return read_plane(image.reshape(len(image), -1), make_area_filter(len(image), size[0], 1), across)
+    return read_plane(get_rows(image), make_area_filter(len(image), size[0], 1), across)
 
 
 @lru_cache(64)

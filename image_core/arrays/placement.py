@@ -64,6 +64,11 @@ def split_channels(image: Array) -> list[Array]:
     return [image[..., channel] for channel in range(image.shape[2])]
 
 
+def get_rows(image: Array) -> Array:
+    """Return an image as a plane in which the channels alternate."""
+    return image.reshape(len(image), -1)
+
+
 def make_zeros(shape: Sequence[int], dtype: str, device: Device) -> Array:
     if device is None:
         return np.zeros(shape, dtype)

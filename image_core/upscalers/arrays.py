@@ -7,7 +7,7 @@ from numpy.typing import NDArray
 from image_core.arrays.color import fix_colors
 from image_core.arrays.expression import Expression, mix, read_plane, sum_weighted
 from image_core.arrays.filters import make_fixed_point_filter, read_bicubic, stretch
-from image_core.arrays.placement import gather, get_device, move, split_channels, to_host
+from image_core.arrays.placement import gather, get_device, get_rows, move, split_channels, to_host
 from image_core.device.memory import Size
 from image_core.images import LUMA, ImageArray, Values, peak, resize_bicubic
 
@@ -29,11 +29,6 @@ def resize_eight_bit(image: ImageArray, size: Size) -> ImageArray:
     down = make_fixed_point_filter(len(image), size[0], 1)
     across = make_fixed_point_filter(image.shape[1], size[1], 3)
     return filter_as_pillow(get_rows(image), down, across).reshape(*size, 3)
-
-
-def get_rows(image: NDArray[Any]) -> NDArray[Any]:
-    """Return an image as a plane in which the channels alternate."""
-    return image.reshape(len(image), -1)
 
 
 def read_luma(image: NDArray[Any]) -> Expression:

@@ -10,7 +10,15 @@ import numpy as np
 
 from image_core.arrays.expression import read_plane
 from image_core.arrays.filters import pick_rows, read_box_mean
-from image_core.arrays.placement import get_device, get_namespace, make_contiguous, make_zeros, pad_edge, repeat
+from image_core.arrays.placement import (
+    get_device,
+    get_namespace,
+    get_rows,
+    make_contiguous,
+    make_zeros,
+    pad_edge,
+    repeat,
+)
 from image_core.images import Values
 
 BLOCK = 4
@@ -26,7 +34,7 @@ FEW, MOST_EXCESS = 0.03, 3 / 127.5
 def remove_grid(image: Values, scale: int) -> None:
     """Subtract the local mean of each phase from a network's result, contiguous (H, W, 3) in [-1, 1], in place."""
     xp = get_namespace(image)
-    rows, numbers = image.reshape(len(image), -1), np.arange(len(image))
+    rows, numbers = get_rows(image), np.arange(len(image))
     green = extract_fine(image[..., 1], scale)
     smooth, busy = weigh_pixels(green, image.shape)
     biases = [estimate_bias(green if one == 1 else extract_fine(image[..., one], scale), smooth) for one in range(3)]

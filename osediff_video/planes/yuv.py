@@ -9,9 +9,8 @@ from numpy.typing import NDArray
 
 from image_core.arrays.expression import Expression, read_plane, sum_weighted
 from image_core.arrays.filters import make_bicubic_filter, read_area_mean
-from image_core.arrays.placement import get_device, move, move_together, to_host
+from image_core.arrays.placement import get_device, get_rows, move, move_together, to_host
 from image_core.images import ImageArray, get_white
-from image_core.upscalers.arrays import get_rows
 from osediff_video.opencv import merge_planes, resize
 from osediff_video.types import ColorTags, Frame, Planes
 from osediff_video.types.color import BT709, get_conversion

@@ -8,9 +8,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.arrays.expression import mix
-from image_core.arrays.placement import move
+from image_core.arrays.placement import get_rows, move
 from image_core.images import with_depth
-from image_core.upscalers.arrays import get_rows
 from image_core.upscalers.lanczos import resize_lanczos
 from osediff_video.planes.yuv import read_yuv
 from osediff_video.shots.overrides import SceneOverrides

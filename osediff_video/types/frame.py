@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.arrays.expression import read_plane
-from image_core.arrays.placement import Device, get_device, to_host
+from image_core.arrays.placement import Device, get_device, get_rows, to_host
 from image_core.images import ImageArray, get_white
 from image_core.options.controls import Controls
 from osediff_video.types.planes import Plane, Planes
@@ -188,4 +188,4 @@ def reduce_depth(image: ImageArray) -> ImageArray:
 
 def scale_samples(image: NDArray[Any], gain: float, bit_depth: int) -> ImageArray:
     """Multiply, round and clip to a bit depth, in one pass."""
-    return (read_plane(image.reshape(len(image), -1)) * gain).compute(bit_depth).reshape(image.shape)
+    return (read_plane(get_rows(image)) * gain).compute(bit_depth).reshape(image.shape)

@@ -43,7 +43,10 @@ class TorchDoubler:
             double_planes, self.convolutions, self.network.shape, frame.temporal_bias, tile_px
         )
         if all(plane is not None for plane in planes):  # a still, or an end of a scene, is not worth a graph
-            double = self.graphs.setdefault((frame.temporal_bias, tile_px), Replayed(double, self.network.parameters()))
+            key = frame.temporal_bias, tile_px
+            if key not in self.graphs:
+                self.graphs[key] = Replayed(double, self.network.parameters())
+            double = self.graphs[key]
         with torch.inference_mode():
             packed = double(
                 *(None if one is None else move(one, device).reshape(1, -1, *one.shape[-2:]) for one in planes)

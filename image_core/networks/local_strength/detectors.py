@@ -15,7 +15,7 @@ from safetensors.numpy import load_file
 
 from image_core.arrays.expression import read_plane
 from image_core.arrays.filters import resample_bicubic, stretch_mask
-from image_core.arrays.placement import Device, get_device, get_namespace, move, pad_edge, stack
+from image_core.arrays.placement import Device, get_device, get_namespace, get_rows, move, pad_edge, stack
 from image_core.images import ImageArray, Values, compute_luma, peak
 from image_core.kernel.array_layers import ArrayConv
 from image_core.kernel.binding import Binding
@@ -103,7 +103,7 @@ def scale_scores(detector: Detector, scores: Any) -> Values:
 
 
 def normalize(image: ImageArray) -> Values:
-    values = (read_plane(image.reshape(len(image), -1)) * (2 / peak(image)) - 1).compute().reshape(image.shape)
+    values = (read_plane(get_rows(image)) * (2 / peak(image)) - 1).compute().reshape(image.shape)
     return pad_edge(pad_edge(values, 0, 0, -len(image) % CELL_PX), 1, 0, -image.shape[1] % CELL_PX)
 
 

@@ -69,9 +69,8 @@ class Anchors(Stage):
         planes = picture.planes if picture else get_planes(frame)
         grid = place_on_output(planes, self.size, self.siting)
         device = self.model.find_array_device(self.size)
-        if (
-            picture and picture.doubled and picture.device and not device
-        ):  # the model has less room than the first stage
+        # the model may have less room on the GPU than the first stage
+        if picture and picture.doubled and picture.device and not device:
             picture = replace(picture, doubled=(to_host(picture.doubled[0]), to_host(picture.doubled[1])), device=None)
             frame = replace(frame, pixels=picture)
         if picture:
