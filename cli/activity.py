@@ -1,5 +1,6 @@
 """Show what a long command is doing, also while one call blocks for minutes."""
 
+import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -13,6 +14,13 @@ FIRST_DELAY_S = 2
 TERMINAL_INTERVAL_S = 0.5
 LOG_INTERVAL_S = 10
 TICK_S = 0.1
+INTERRUPTED = threading.Event()
+
+
+def obey_interrupt() -> None:
+    """Raise an interrupt again, unless it is on its way up. Python drops one that is raised in a finalizer."""
+    if INTERRUPTED.is_set() and sys.exception() is None:
+        raise KeyboardInterrupt
 
 
 class ActivityLine:
@@ -27,6 +35,8 @@ class ActivityLine:
         self.is_shown = False
 
     def set_activity(self, activity: str) -> None:
+        if activity:
+            obey_interrupt()
         with self.lock:
             if not self.activity:
                 self.started = time.monotonic()

@@ -104,6 +104,7 @@ def train(
     from train.demo.results import write_results
     from train.demo.runs import has_lpips, prepare_demo
     from train.export import export_run
+    from train.run_lock import holding_output
     from train.runs import RUNS, plan_runs, train_runs
 
     activity("reading the recipes")
@@ -117,6 +118,9 @@ def train(
         for line in try_runs(runs, activity):
             write_line(line)
         return
+    for folder in (run.folder for run in runs if is_first):
+        if os.access(folder, os.W_OK) or not folder.exists():  # a read-only run can still be exported
+            click.get_current_context().with_resource(holding_output(folder))
     finished = 0
     for run, step in train_runs(runs, lambda values: write_line(format_step(values)), minutes or math.inf, activity):
         is_finished = step >= run.recipe.loop.steps

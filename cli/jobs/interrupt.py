@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from types import FrameType
 
+from cli.activity import INTERRUPTED
 from osediff_video.files.suffixes import PIPE, split_pattern
 from osediff_video.planning.order import Order
 
@@ -33,6 +34,7 @@ def one_interrupt() -> Iterator[None]:
     def stop(number: int, frame: FrameType | None) -> None:  # noqa: ARG001 - the signature of a handler
         if not first_s:
             first_s.append(time.monotonic())
+            INTERRUPTED.set()
             raise KeyboardInterrupt
         if time.monotonic() - first_s[0] > GRACE_S:
             os._exit(STOPPED)
@@ -41,6 +43,7 @@ def one_interrupt() -> Iterator[None]:
     try:
         yield
     finally:
+        INTERRUPTED.clear()
         if not first_s:  # after an interrupt the interpreter still has threads to join
             signal.signal(signal.SIGINT, usual)
 

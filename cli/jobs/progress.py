@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import click
 from humanize import naturalsize
 
-from cli.activity import clear_activity
+from cli.activity import clear_activity, obey_interrupt
 from cli.jobs.headline import bytes_of, hints, size_warning
 from cli.printing import has_terminal, printable, show_progress
 from cli.units import clock, format_count
@@ -101,6 +101,7 @@ class VideoPrinter(Listener):
 
     def is_due(self, progress: "Progress", interval_s: float) -> bool:
         """Return whether to report now: at intervals, and for the first and the last file of an image sequence."""
+        obey_interrupt()
         now = time.monotonic()
         is_milestone = progress.written in (1, progress.frames) and progress.written > 0
         if self.last and now - self.last < interval_s and not is_milestone:

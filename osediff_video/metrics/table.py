@@ -2,6 +2,7 @@
 
 import csv
 import io
+import os
 import re
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
@@ -57,8 +58,14 @@ class Table:
         writer = csv.DictWriter(text, ["image", *self.means], lineterminator="\n")
         writer.writeheader()
         for file, row in [*self.images.items(), ("mean", self.means)]:
-            writer.writerow({"image": file} | {name: row[name] for name in self.means if name in row})
+            writer.writerow({"image": as_cell(file)} | {name: row[name] for name in self.means if name in row})
         return text.getvalue()
+
+
+def as_cell(name: str) -> str:
+    """Return a file name as valid UTF-8 that no spreadsheet takes for a formula."""
+    text = os.fsencode(name).decode(errors="backslashreplace")
+    return f"'{text}" if text.lstrip().startswith(("=", "+", "-", "@")) else text
 
 
 def definition(name: str) -> str:

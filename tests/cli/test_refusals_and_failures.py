@@ -4,6 +4,7 @@ import json
 import signal
 import threading
 import time
+from contextlib import suppress
 from fractions import Fraction
 from pathlib import Path
 from types import SimpleNamespace
@@ -20,6 +21,7 @@ from cli.main import cli
 from image_core.errors import MediaError
 from image_core.options.upscale import UpscaleOptions
 from osediff_video import VideoOptions
+from osediff_video.job.folder import Job
 from osediff_video.media.verify import Verification
 from osediff_video.metrics.video import dense_flow
 from osediff_video.run.video import Result
@@ -260,3 +262,24 @@ def test_pressing_ctrl_c_twice_at_once_is_one_wish(monkeypatch):
             assert ended == [130]
     finally:
         signal.signal(signal.SIGINT, usual)
+
+
+@pytest.mark.integration
+@pytest.mark.skipif(threading.current_thread() is not threading.main_thread(), reason="signals reach the main thread")
+@pytest.mark.parametrize("flags", [(), ("--json",)])
+def test_an_interrupt_that_was_dropped_still_stops_the_job(flags, tmp_path, monkeypatch):
+    add = Job.add
+
+    def add_and_drop_interrupt(job, segment):
+        add(job, segment)
+        with suppress(KeyboardInterrupt):
+            signal.raise_signal(signal.SIGINT)
+
+    monkeypatch.setattr(Job, "add", add_and_drop_interrupt)
+    source = write_video(tmp_path / "a.mkv", [512 * number for number in range(130)], size=(24, 32))
+    usual = signal.signal(signal.SIGINT, signal.default_int_handler)
+    try:
+        output = run("upscale", source, "-o", tmp_path / "b.mkv", "--model", "none", *flags, code=1)
+    finally:
+        signal.signal(signal.SIGINT, usual)
+    assert "100 frames are kept" in output and not (tmp_path / "b.mkv").exists()

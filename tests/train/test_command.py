@@ -7,6 +7,7 @@ from PIL import Image
 
 from cli.main import cli
 from tests.support.train_recipes import tiny
+from train.run_lock import holding_output
 
 pytestmark = pytest.mark.integration
 
@@ -33,3 +34,12 @@ def test_the_command_trains_exports_and_upscale_takes_it(images, tmp_path):
     assert refused.exit_code == 1 and "expected a JSON object" in refused.output
     again = CliRunner().invoke(cli, ["train", *words, "--set", "loss.latent=0.3"])
     assert again.exit_code == 1 and "another recipe" in again.output
+
+
+def test_a_second_run_on_one_folder_is_refused(images, tmp_path):
+    tiny(tmp_path, images)
+    words = [str(tmp_path / "tiny.toml"), "-o", str(tmp_path / "run"), "--set", f"data.folder={images.as_posix()!r}"]
+    with holding_output(tmp_path / "run"):
+        refused = CliRunner().invoke(cli, ["train", *words])
+        assert refused.exit_code == 1 and "another training" in refused.output
+        assert not list(tmp_path.glob("run/step-*"))

@@ -148,7 +148,7 @@ def test_a_model_names_none_of_its_material_and_one_run_has_its_output(tmp_path,
 
     def start_second(_activity):
         if not refusals:
-            with pytest.raises(OutputError, match="another fine-tuning is using it") as refused:
+            with pytest.raises(OutputError, match="another training is using it") as refused:
                 finetune("Patients", "my", model="lite-x2-fast")
             refusals.append(refused)
 

@@ -27,7 +27,6 @@ from train.finetune.run_folder import (
     RECIPE,
     Plan,
     check_replaceable,
-    holding_output,
     prepare_folder,
     read_plan,
     write_plan,
@@ -41,6 +40,7 @@ from train.finetune.settings import (
 )
 from train.loop import run
 from train.progress import ReportActivity, ReportStep
+from train.run_lock import holding_output
 from train.settings.read import load_recipe
 from train.settings.recipe import Recipe
 from train.state import find_checkpoint, read_progress, read_run

@@ -2,19 +2,13 @@
 
 import json
 import math
-import shutil
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, NamedTuple
-
-from filelock import Timeout
 
 from image_core.bundle import Bundle, read_bundle
 from image_core.errors import OseDiffError, OutputError
 from image_core.models.identity import weights_digest
 from image_core.storage.files import write_whole
-from image_core.storage.locks import make_lock
 from osediff_video.migrations.weights import replaced_digests
 from train.data.files import list_visible
 from train.export import check_new_export
@@ -23,7 +17,6 @@ from train.state import BEST, find_checkpoint, read_run
 RECIPE = "recipe.toml"
 PLAN = "plan.json"
 COMPARISON = "comparison"
-LOCK = ".lock"
 
 
 class Plan(NamedTuple):
@@ -31,28 +24,6 @@ class Plan(NamedTuple):
 
     minutes: float
     steps: int
-
-
-@contextmanager
-def holding_output(folder: Path) -> Iterator[None]:
-    """Keep other fine-tunings from the run folder and its bundle. Raises OutputError if one is at work."""
-    file = folder / LOCK
-    try:
-        folder.mkdir(exist_ok=True)
-        lock = make_lock(file)
-        lock.acquire()
-    except Timeout:
-        raise OutputError(
-            f"{folder}: another fine-tuning is using it; wait for it, or choose another --output"
-        ) from None
-    except OSError as error:
-        raise OutputError(f"{folder}: cannot be written ({error.strerror}); choose another --output") from error
-    try:
-        yield
-    finally:
-        if set(folder.iterdir()) <= {file}:  # the material was refused
-            shutil.rmtree(folder, ignore_errors=True)
-        lock.release()
 
 
 def prepare_folder(folder: Path, start: Bundle) -> None:

@@ -2,6 +2,7 @@
 
 import csv
 import json
+import os
 import types
 
 import numpy as np
@@ -15,7 +16,7 @@ from image_core.errors import CheckpointError, ImageError
 from image_core.prompts.written import Line
 from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.metrics.networks import parameters_as_mat
-from osediff_video.metrics.table import PAPER, find_scorers, score_folders
+from osediff_video.metrics.table import PAPER, Table, find_scorers, score_folders
 from tests.support.media_files import sample_image, write_video
 
 KNOWN = ("niqe", "dists", "fid", "musiq", "maniqa-pipal", "clipiqa")
@@ -164,3 +165,11 @@ def test_lpips_without_weights_is_missing_and_not_an_error(tmp_path, monkeypatch
     assert scorers == {} and missing.keys() == {"lpips"}
     with pytest.raises(CheckpointError):
         find_scorers((), lpips=tmp_path / "none.pth")
+
+
+def test_names_stay_text_in_the_table():
+    names = {"=1+1.png": "'=1+1.png", "@a.png": "'@a.png", "-1.png": "'-1.png", "é,1.png": "é,1.png"}
+    if os.name == "posix":
+        names[os.fsdecode(b"caf\xe9.png")] = "caf\\xe9.png"
+    text = Table({name: {"psnr": -1.0} for name in names}, {"psnr": -1.0}).as_csv().encode().decode()
+    assert list(csv.reader(text.splitlines()))[1:-1] == [[cell, "-1.0"] for cell in names.values()]
