@@ -14,6 +14,9 @@ INTRODUCTION = (
     "`--help` shows the common ones and `--help-all` all of them. Options that a command shares with "
     "[`upscale`](#osediff-video-upscale) are described only there."
 )
+OMITTED = (f"{OTHER}:", "Options:", "Commands:")
+"""Parts of the help that the page leaves out: `--help` itself, and the subcommands, which have their own sections."""
+
 Groups = dict[str, list[tuple[str, str]]]
 """The help of options, as names and text, under each heading."""
 
@@ -35,7 +38,7 @@ def section(command: click.Command, here: click.Context, described: Groups) -> l
     own = copy.copy(command)
     own.params = [parameter for parameter in command.params if parameter.get_help_record(here) not in records]
     text = full_help(context(own, here.info_name or "", here.parent))
-    paragraphs = [paragraph for paragraph in text.split("\n\n") if not paragraph.startswith(f"{OTHER}:")]
+    paragraphs = [paragraph for paragraph in text.split("\n\n") if not paragraph.startswith(OMITTED)]
     lines = [f"## {here.command_path}", "", "```text", "\n\n".join(paragraphs), "```", ""]
     if shared := list_shared(group_options(here), described):
         lines += ["Options as for [`upscale`](#osediff-video-upscale):", "", *shared, ""]
@@ -58,14 +61,24 @@ def group_options(here: click.Context) -> Groups:
 
 
 def list_shared(groups: Groups, described: Groups) -> list[str]:
-    """Return a Markdown list of the flags that both have with the same help, one item for each heading."""
+    """Return a Markdown list of the options that both have with the same help, by heading."""
+    whole = []
     items = []
     for heading, records in described.items():
-        shared = [names for names, text in records if (names, text) in groups.get(heading, ())]
-        flags = [next(word for word in names.split() if word.startswith("--")) for names in shared]
-        if flags:
-            items.append(f"- {heading}: `{'`, `'.join(flags)}`")
-    return items
+        shared = [record for record in records if record in groups.get(heading, ())]
+        others = [record for record in records if record not in shared]
+        if not others:
+            whole.append(heading)
+        elif len(others) < len(shared) / 2:
+            items.append(f"- {heading}: all but {join_flags(others)}")
+        elif shared:
+            items.append(f"- {heading}: {join_flags(shared)}")
+    return [f"- {', '.join(whole)}: all", *items] if whole else items
+
+
+def join_flags(records: list[tuple[str, str]]) -> str:
+    flags = (next(word for word in names.split() if word.startswith("--")) for names, _ in records)
+    return ", ".join(f"`{flag}`" for flag in flags)
 
 
 def context(command: click.Command, name: str, parent: click.Context | None) -> click.Context:
