@@ -8,7 +8,7 @@ results of OSEDiff, and the truth itself. Prints one JSON line for each set and 
 
 vgg: distance of the shift-tolerant LPIPS on VGG16 (pip install '.[train]'): no model is trained on it.
 psnr_y, ssim_y: a floor, no aim. gradient: sharpness relative to the truth. rims, hatch, grid, jitter, width: see
-benchmarks/README.md. flicker: change of the error between neighbouring frames, levels (video only).
+their functions. flicker: change of the error between neighbouring frames, levels (video only).
 seconds: wall time for 1e6 output pixels, with --seconds, for a machine on which nothing else runs. Two sets are for
 rims, hatch and grid alone: whole images of Set14, and photographs of which nobody has a good version (see the sheets).
 """

@@ -8,7 +8,7 @@ import json
 from pathlib import Path
 
 from benchmarks.restoration import stamp_of
-from benchmarks.support.methods import PEER
+from benchmarks.support.methods import PEER, chain_stamp
 
 
 def read_ranks(verdicts: Path, key: dict[str, dict[str, str]]) -> list[dict[str, int]]:
@@ -28,11 +28,17 @@ def count_outcomes(sheets: list[dict[str, int]], method: str, rival: str) -> tup
     return wins, len(sheets) - wins - losses, losses
 
 
+def make_row(method: str, rival: str, scale: int, shown: str, counts: list[tuple[int, int, int]]) -> dict[str, object]:
+    stamp = chain_stamp(method, "image", scale=scale) if shown == "images" else stamp_of(method, scale)
+    return {"method": method, "against": rival, "scale": scale, "shown": shown, "counts": counts, **stamp}
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("key", type=Path)
     parser.add_argument("verdicts", type=Path, nargs="+", help="one file for each judge")
     parser.add_argument("--scale", type=int, choices=(2, 4), required=True, help="of the sheets")
+    parser.add_argument("--shown", choices=("crops", "scenes", "images"), default="crops", help="on the sheets")
     parser.add_argument("--against", default=PEER)
     arguments = parser.parse_args()
     key = json.loads(arguments.key.read_text(encoding="utf-8"))
@@ -40,8 +46,7 @@ def main() -> None:
     methods = {method for labels in key.values() for method in labels.values()}
     for method in sorted(methods - {arguments.against}):
         counts = [count_outcomes(sheets, method, arguments.against) for sheets in judges]
-        row = {"method": method, "scale": arguments.scale, "counts": counts}
-        print(json.dumps(row | stamp_of(method, arguments.scale)))
+        print(json.dumps(make_row(method, arguments.against, arguments.scale, arguments.shown, counts)))
 
 
 if __name__ == "__main__":

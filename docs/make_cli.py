@@ -11,11 +11,11 @@ from cli.main import COMMANDS, cli
 WIDTH = 100
 INTRODUCTION = (
     "Made by `python docs/make_cli.py`. `osediff` is an alias of `osediff-video`. For commands with many options, "
-    "`--help` shows the common ones and `--help-all` all of them. Options that a command shares with "
+    "`--help` shows the common ones with examples, and `--help-all` all. Options that a command shares with "
     "[`upscale`](#osediff-video-upscale) are described only there."
 )
-OMITTED = (f"{OTHER}:", "Options:", "Commands:")
-"""Parts of the help that the page leaves out: `--help` itself, and the subcommands, which have their own sections."""
+OMITTED = (f"{OTHER}:", "Options:", "Commands:", "Examples:")
+"""Parts of the help that the page leaves out: `--help` itself, and what other sections and pages show."""
 
 Groups = dict[str, list[tuple[str, str]]]
 """The help of options, as names and text, under each heading."""

@@ -23,16 +23,15 @@ from osediff_video.workflow.restore.settings import Settings
 
 ROOT = Path(__file__).parent.parent
 RESULTS = ROOT / "benchmarks" / "results"
-PAGES = [ROOT / "README.md", ROOT / "benchmarks" / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
+PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
 MARK = re.compile(
     r"(<!-- table: (\w+), made by `python docs/make_tables.py` -->\n)(.*?)(<!-- end of table -->)", re.DOTALL
 )
 PEER = "realesr-general-x4v3"
 CHOICES = {"lite-x2-small": "fast", "lite-x2": "standard", "lite": "standard", "best": "best"}
 METHODS = {"bicubic": "bicubic", PEER: "realesr-general", "x4plus": "x4plus", "OSEDiff (published)": "OSEDiff"}
-GAINS = {"luma": "+.2f", "chroma": "+.2f", "lpips": "+.0f", "flicker": ".2f"}
-GAIN_TITLES = ["luma, dB", "chroma, dB", "LPIPS, %", "flicker"]
 REAL = "real pairs"
+SHOWN = {"crops": "video crops", "scenes": "whole scenes", "images": "images"}
 ONE_STEP = {
     "adcsr": "a faster OSEDiff",
     "sd21": "OSEDiff itself",
@@ -82,14 +81,8 @@ def grid(corner: str, cells: dict[tuple[str, str], str]) -> str:
     return table([corner, *columns], [[line, *(cells.get((line, one), "") for one in columns)] for line in lines])
 
 
-def gains(row: Row, forms: dict[str, str]) -> list[str]:
-    """Return a method, its scores against Lanczos as mean (median), and its luma gain on the worst clip."""
-    scores = (f"{row[name]['mean']:{form}} ({row[name]['median']:{form}})" for name, form in forms.items())
-    return [title(row["method"]), *scores, f"{min(row['luma_by_clip'].values()):+.2f}"]
-
-
 def medians(row: Row) -> str:
-    return f"{row['luma']['median']:+.1f} dB, {row['lpips']['median']:+.0f} %"
+    return f"{row['luma']['median']:+z.1f} dB, {row['lpips']['median']:+.0f} %"
 
 
 def choice_name(model: str, scale: float) -> str:
@@ -145,31 +138,24 @@ def film_time() -> str:
     return table(["model", "s per frame", "GB", "core-hours from 320x240", "from 720x480"], body)
 
 
-def restoration() -> str:
-    """Gains over Lanczos on damaged video."""
-    body = [[row["source"], *gains(row, GAINS)] for row in rows("restoration")]
-    return table(["source", "method", *GAIN_TITLES, "worst clip, dB"], body, 2)
-
-
 def tabulate_harm() -> str:
     """Gains over Lanczos on scenes that mislead the automatic controls."""
     body = [
-        [
-            f"{CHOICES[row['method']]}, x{row['scale']}",
-            "{mean:+.2f} ({median:+.2f})".format(**row["luma"]),
-            f"{row['worst']:+.2f}",
-            f"{row['lost_blocks']:.2f}",
-            f"{row['most_lost_blocks']:.1f}",
-        ]
+        [choice_name(row["method"], row["scale"]), f"{row['luma']['median']:+.2f}", f"{row['worst']:+.2f}"]
         for row in rows("harm")
     ]
-    return table(["model", "luma, dB", "worst scene, dB", "blocks that lose 2 dB, %", "most in one scene, %"], body, 1)
+    return table(["model", "median, dB", "worst scene, dB"], body)
 
 
 def small_factors() -> str:
-    """Gains over Lanczos on compressed video, by factor."""
-    body = [[row["case"], *gains(row, GAINS | {"vmaf": "+.1f"})] for row in rows("small_factors")]
-    return table(["source", "method", *GAIN_TITLES, "VMAF", "worst clip, dB"], body, 2)
+    """Median gains over Lanczos on compressed video, by factor."""
+    forms = {"luma": "+.2f", "lpips": "+.0f", "flicker": ".2f", "vmaf": "+.1f"}
+    body = []
+    for row in rows("small_factors"):
+        scale = float(row["case"].split()[0].removeprefix("x"))
+        scores = (f"{row[name]['median']:{form}}" for name, form in forms.items())
+        body.append([choice_name(row["method"], scale), *scores])
+    return table(["model", "PSNR, dB", "LPIPS, %", "flicker", "VMAF"], body)
 
 
 def lpips_and_psnr(row: Row) -> str:
@@ -200,13 +186,6 @@ def models() -> str:
     return table(["model", "use", "MB"], [[f"`{name}`", *rest] for _, name, *rest in sorted(body)], text_columns=2)
 
 
-def farm() -> str:
-    """What limits a farm, in simulation."""
-    keys = ("efficiency", "driver_load", "storage_load")
-    body = [[row["case"], *(f"{100 * row[key]:.0f} %" for key in keys)] for row in rows("farm_simulation")]
-    return table(["", "efficiency", "driver load", "storage load"], body)
-
-
 def encoders() -> str:
     """Time, bitrate and quality by encoder, preset and CRF."""
     forms = {"cpu_ms": ".0f", "mbit_per_s": ".1f", "vmaf": ".2f"}
@@ -218,12 +197,12 @@ def encoders() -> str:
 
 
 def tabulate_blind_counts() -> str:
-    """Each judge's wins, ties and losses against the peer."""
-    body = [
-        [f"{CHOICES[row['method']]}, x{row['scale']}", *("-".join(map(str, counts)) for counts in row["counts"])]
-        for row in rows("blind_counts")
-    ]
-    return table(["model", "first judge", "second judge"], body)
+    """Each judge's wins, ties and losses."""
+    body = []
+    for row in rows("blind_counts"):
+        counts = ("-".join(map(str, outcomes)) for outcomes in row["counts"])
+        body.append([f"{title(row['method'])} against {title(row['against'])}", SHOWN[row["shown"]], *counts])
+    return table(["models", "on", "first judge", "second judge"], body, text_columns=2)
 
 
 def catalogue() -> str:
@@ -236,16 +215,10 @@ def catalogue() -> str:
 
 
 def tabulate_temporal_filter() -> str:
-    modes = {
-        "default": "default",
-        "auto": "`--detail-every auto`",
-        "crop default": "default, crops",
-        "crop strength 0.9": "`--temporal-strength 0.9`, crops",
-        "crop latent": "`--temporal latent`, crops",
-    }
+    modes = {"default": "default", "auto": "`--detail-every auto`"}
     body = []
     for row in rows("temporal_filter"):
-        scores = (f"{row[name]['mean']:.2f} ({row[name]['median']:.2f})" for name in ("flicker", "detail"))
+        scores = (f"{row[name]['mean']:.2f}" for name in ("flicker", "detail"))
         body.append([modes[row["mode"]], *scores, f"{row['calls']['mean']:.0%}"])
     return table(["", "flicker", "detail", "model calls"], body)
 
@@ -319,7 +292,6 @@ TABLES = {
     "catalogue": catalogue,
     "encoders": encoders,
     "small_factors": small_factors,
-    "restoration": restoration,
     "harm": tabulate_harm,
     "choices": choices,
     "blind": tabulate_blind_counts,
@@ -327,7 +299,6 @@ TABLES = {
     "film_time": film_time,
     "images": images,
     "text": text,
-    "farm": farm,
     "temporal_filter": tabulate_temporal_filter,
 }
 

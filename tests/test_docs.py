@@ -34,7 +34,7 @@ MAX_PAGE_WORDS = 2_500
 LONGER_PAGES = {"results.md": 4_000}
 FOREIGN_OPTIONS = {
     "--without-shared",
-    "--peer",
+    "--shown",
     "--tuning",
     "--cache",
     "--cases",
