@@ -15,12 +15,12 @@ from osediff_video.images.decoded import Decoded, check_memory
 from osediff_video.images.embedded import find_turn, parse_block, read_embedded, read_tiff_tags, turn_metadata
 from osediff_video.images.hdr_stills import read_avif_hdr
 from osediff_video.images.heic import decode_heic
-from osediff_video.images.jpeg_end import with_end
-from osediff_video.images.jpeg_metadata import drop_unreadable_segments
 from osediff_video.images.multi_picture import MP_ENTRIES
 from osediff_video.images.pages import list_pages, select_page
 from osediff_video.images.phone import GAIN_MAP, PREVIEW, Attached, find_attached
+from osediff_video.images.png_metadata import read_profile
 from osediff_video.images.record import CREDENTIALS, CREDENTIALS_NAME, find_record
+from osediff_video.images.repair import repair
 from osediff_video.images.sampling import read_sampling
 from osediff_video.images.tiff_samples import decode_samples, find_dtype
 from osediff_video.metadata.exif import ORIENTATION
@@ -62,9 +62,7 @@ def decode(data: bytes) -> Decoded:
     elif data.startswith(SIGNATURES):
         result = decode_tiff(data)
     else:
-        readable = drop_unreadable_segments(data)
-        result = decode_by_pillow(with_end(readable))
-        result.notes += ["a damaged metadata segment is left out"] if len(readable) < len(data) else []
+        result = decode_by_pillow(data)
     if CREDENTIALS in data:
         result.metadata = replace(result.metadata, others=(CREDENTIALS_NAME, *result.metadata.others))
     if made := find_record((result.metadata.xmp or b"").decode("utf-8", "replace")):
@@ -89,11 +87,14 @@ def open_image(data: bytes) -> Image.Image:
     return opened
 
 
-def decode_by_pillow(data: bytes) -> Decoded:
-    chunks = list(png.chunks(data)) if data.startswith(png.SIGNATURE) else []
+def decode_by_pillow(stored: bytes) -> Decoded:
+    chunks = list(png.chunks(stored)) if stored.startswith(png.SIGNATURE) else []
+    data = repair(stored)
+    notes = ["damaged metadata is left out"] if len(data) < len(stored) and not chunks else []
     with open_image(data) as opened:
+        opened.info.setdefault("icc_profile", read_profile(chunks))
         more_images = first_of_many(opened)
-        result = decode_pixels(opened, data, dict(chunks).get(b"tRNS"), [])
+        result = decode_pixels(opened, data, dict(chunks).get(b"tRNS"), notes)
         result.is_animated = opened.format in ANIMATIONS and getattr(opened, "n_frames", 1) > 1
         result.sampling = read_sampling(opened, data)
         read_embedded(opened, data, chunks, result)
@@ -130,7 +131,8 @@ def decode_tiff(data: bytes, is_first: bool = True) -> Decoded:
     if dtype := find_dtype(file):
         result = with_profile(decode_samples(file, dtype), file.get_bytes("main", ICC) or None)
     else:
-        with open_image(data) as opened:
+        with open_image(repair(data)) as opened:
+            opened.info["icc_profile"] = file.get_bytes("main", ICC)
             result = decode_pixels(opened, data, None, [])
     if is_first:
         result.pages = tuple(list_pages(file))

@@ -13,8 +13,8 @@ from osediff_video.images import png
 from osediff_video.images.decode import first_line, is_heic
 from osediff_video.images.embedded import find_turn, read_blocks
 from osediff_video.images.heic import is_turned
-from osediff_video.images.jpeg_metadata import drop_unreadable_segments
 from osediff_video.images.pixel_limit import read_without_pixel_limit
+from osediff_video.images.repair import repair
 from osediff_video.images.tiff_samples import HEIGHT, WIDTH
 from osediff_video.metadata.exif import parse_exif
 from osediff_video.metadata.tiff_block import SIGNATURES, TiffBlock
@@ -43,8 +43,7 @@ def parse_geometry(data: bytes) -> tuple[Orientation, tuple[int, int]]:
         return turn, opened.size
     if data.startswith(SIGNATURES):
         return read_tiff_geometry(TiffBlock.view(data))
-    data = drop_unreadable_segments(data)
-    with Image.open(io.BytesIO(data)) as image:
+    with Image.open(io.BytesIO(repair(data))) as image:
         chunks = list(png.chunks(data)) if image.format == "PNG" else []
         block, _, metadata = read_blocks(image, data, chunks)
         turn = find_block_turn(image.info.get("exif") if image.format == "AVIF" else block, metadata.xmp)

@@ -1,14 +1,10 @@
 """Read the metadata segments of a JPEG, and write them into another."""
 
-import io
-import itertools
 from collections.abc import Iterable
 from dataclasses import replace
 
-from PIL import Image
-
 from osediff_video.images.metadata import APP0, COMMENT, SEGMENT_BYTES, XMP_HEADER, Metadata, Segment
-from osediff_video.images.multi_picture import START, segments
+from osediff_video.images.multi_picture import segments
 from osediff_video.images.phone import ISO_GAIN_MAP
 from osediff_video.images.record import CREDENTIALS
 from osediff_video.metadata import exif, photoshop
@@ -50,26 +46,6 @@ def read_segments(applist: Iterable[tuple[str, bytes]]) -> tuple[bytes | None, b
     if extensions and CREDENTIALS not in extensions:
         lost.append("JPEG extensions, such as an HDR layer (APP11)")
     return block or None, resources, replace(metadata, segments=tuple(kept), others=tuple(dict.fromkeys(lost)))
-
-
-def drop_unreadable_segments(data: bytes) -> bytes:
-    """Return a JPEG without the metadata segments for which Pillow would refuse it; any other file as it is."""
-    if not data.startswith(START) or can_open(data):
-        return data
-    header = list(itertools.takewhile(lambda segment: APP0 <= segment[0] <= COMMENT, segments(data)))
-    picture = data[header[-1][2] :] if header else b""
-    if not can_open(START + picture):
-        return data
-    parts = (data[start:end] for _, start, end in header)
-    return START + b"".join(part for part in parts if can_open(START + part + picture)) + picture
-
-
-def can_open(jpeg: bytes) -> bool:
-    try:
-        with Image.open(io.BytesIO(jpeg), formats=["JPEG"]):
-            return True
-    except OSError:
-        return False
 
 
 def insert_segments(jpeg: bytes, block: bytes | None, metadata: Metadata) -> bytes:

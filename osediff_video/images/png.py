@@ -1,8 +1,10 @@
 """Read and write the chunks of PNG files, and encode 16 bits per sample, which Pillow cannot."""
 
+import math
+import re
 import struct
 import zlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 import numpy as np
@@ -16,33 +18,43 @@ COLOR_TYPES = {1: 0, 2: 4, 3: 2, 4: 6}
 UP = 2
 """The filter that stores a row as its difference from the one above."""
 
+NAME = re.compile(rb"[A-Za-z]{4}")
+PICTURE = re.compile(rb"IHDR|PLTE|IDAT|fdAT")
+LEAST_BYTES = {b"tRNS": 1, b"acTL": 8, b"fcTL": 26, b"pHYs": 9}
+
 Chunk = tuple[bytes, bytes]
 """Name and data."""
 
 
 def chunks(data: bytes) -> Iterator[Chunk]:
-    """Yield every chunk, checked. Raises ValueError for a file that is cut off or whose checksums do not match."""
+    """Yield every chunk before the end. Raises ValueError where one of the picture is cut off or damaged.
+
+    The checksums of the others are ignored, since editors patch them in place. One with a wrong length is skipped.
+    """
     position = len(SIGNATURE)
-    while True:
-        head = data[position : position + 8]
-        if len(head) < 8:
-            raise ValueError("the PNG is cut off")
-        length, name = struct.unpack(">I4s", head)
-        body = data[position + 8 : position + 8 + length]
-        check = data[position + 8 + length : position + 12 + length]
-        if len(body) < length or len(check) < 4:
-            raise ValueError(f"the PNG is cut off in its chunk {name.decode('latin-1')}")
-        if zlib.crc32(name + body) != int.from_bytes(check, "big"):
-            raise ValueError(f"the PNG is damaged: the checksum of its chunk {name.decode('latin-1')} is wrong")
-        yield name, body
-        if name == b"IEND":
-            return
-        position += 12 + length
+    while (found := NAME.match(data, position + 4) or PICTURE.search(data, position)) and found[0] != b"IEND":
+        name, start = found[0], found.end()
+        end = start + int.from_bytes(data[start - 8 : start - 4])
+        is_intact = zlib.crc32(data[start - 4 : end]).to_bytes(4) == data[end : end + 4]
+        if not is_intact and PICTURE.match(name):
+            problem = "is cut off in" if end + 4 > len(data) else "is damaged: there is a wrong checksum in"
+            raise ValueError(f"the PNG {problem} its chunk {name.decode()}")
+        if is_intact or NAME.match(data, end + 8):
+            yield name, data[start:end]
+            position = end + 4
+        else:
+            position = following.start() - 4 if (following := PICTURE.search(data, start)) else len(data)
 
 
 def pack(name: bytes, body: bytes) -> bytes:
     """Return a chunk as it stands in a file."""
     return struct.pack(">I", len(body)) + name + body + struct.pack(">I", zlib.crc32(name + body))
+
+
+def pack_picture(found: Iterable[Chunk]) -> bytes:
+    """Return a file of those chunks that make the picture, its animation and its resolution."""
+    kept = [chunk for chunk in found if PICTURE.match(chunk[0]) or len(chunk[1]) >= LEAST_BYTES.get(chunk[0], math.inf)]
+    return SIGNATURE + b"".join(pack(*chunk) for chunk in [*kept, (b"IEND", b"")])
 
 
 def with_chunks(png: bytes, added: Sequence[Chunk]) -> bytes:

@@ -8,7 +8,9 @@ from osediff_video.images.metadata import TEXTS, Metadata
 from osediff_video.images.png import Chunk
 from osediff_video.metadata import exif, photoshop
 
-COLOR_CHUNKS = (b"gAMA", b"cHRM", b"sRGB", b"cICP", b"mDCV", b"cLLI")
+COLOR_CHUNKS = {b"gAMA": 4, b"cHRM": 32, b"sRGB": 1, b"cICP": 4, b"mDCV": 24, b"cLLI": 8}
+"""With the length of each."""
+
 XMP_KEYWORD = b"XML:com.adobe.xmp"
 RAW_PROFILE = b"Raw profile type "
 """How ImageMagick, ExifTool and Exiv2 name a text that holds a block of another format, in hexadecimal."""
@@ -38,9 +40,13 @@ def read_chunks(chunks: list[Chunk]) -> tuple[bytes | None, bytes, Metadata]:
             blocks.setdefault("resources" if is_wrapped else name, block)
         elif is_copied(kind):
             kept.append((kind, body))
-    colors = tuple(chunk for chunk in chunks if chunk[0] in COLOR_CHUNKS)
+    colors = tuple(chunk for chunk in chunks if len(chunk[1]) == COLOR_CHUNKS.get(chunk[0]))
     metadata = Metadata(xmp=blocks.get("xmp"), iptc=blocks.get("iptc"), texts=tuple(kept), colors=colors)
     return blocks.get("exif"), blocks.get("resources", b"").removeprefix(photoshop.HEADER), metadata
+
+
+def read_profile(chunks: list[Chunk]) -> bytes | None:
+    return next((read_block(kind, body) or b"malformed" for kind, body in chunks if kind == b"iCCP"), None)
 
 
 def is_copied(kind: bytes) -> bool:
@@ -50,15 +56,15 @@ def is_copied(kind: bytes) -> bool:
 
 
 def read_block(kind: bytes, body: bytes) -> bytes | None:
-    """Return the block that a text chunk holds; None if it is malformed."""
+    """Return the block that a text chunk or iCCP holds; None if it is malformed."""
     keyword, _, text = body.partition(b"\0")
     with suppress(ValueError, IndexError, zlib.error):
-        is_compressed = kind == b"zTXt" or (kind == b"iTXt" and text[0] == 1)
+        is_compressed = kind in (b"zTXt", b"iCCP") or (kind == b"iTXt" and text[0] == 1)
         if kind == b"iTXt":
             text = text[2:].split(b"\0", 2)[2]
         if is_compressed:
-            text = zlib.decompressobj().decompress(text[1:] if kind == b"zTXt" else text, MOST_TEXT_BYTES)
-        if keyword == XMP_KEYWORD:
+            text = zlib.decompressobj().decompress(text if kind == b"iTXt" else text[1:], MOST_TEXT_BYTES)
+        if keyword == XMP_KEYWORD or kind == b"iCCP":
             return text
         return bytes.fromhex(b"".join(text.split(b"\n")[3:]).decode())  # after an empty line, a name and a length
     return None

@@ -1,6 +1,5 @@
 """Look at every frame of a folder before work: size, depth, transparency, and whether the file is whole."""
 
-import io
 import os
 import re
 import warnings
@@ -14,26 +13,24 @@ from typing import BinaryIO
 from PIL import Image
 
 from image_core.errors import ReadError
-from image_core.storage.reading import FileBytes, open_input, read_input
+from image_core.storage.reading import FileBytes, open_input, read_input, suppress_damage
 from osediff_video.images import png, profiles
-from osediff_video.images.decode import first_line
+from osediff_video.images.decode import decode, first_line
 from osediff_video.images.embedded import find_turn, read_blocks
-from osediff_video.images.geometry import read_tiff_geometry
-from osediff_video.images.jpeg_end import END, with_end
-from osediff_video.images.jpeg_metadata import drop_unreadable_segments
 from osediff_video.images.multi_picture import START
 from osediff_video.images.record import find_record
-from osediff_video.images.tiff_samples import find_dtype, has_alpha
+from osediff_video.images.repair import END
 from osediff_video.metadata import photoshop
 from osediff_video.metadata.content import has_exif_content, has_xmp_content
 from osediff_video.metadata.exif import ORIENTATION, parse_exif
 from osediff_video.metadata.tiff_block import SIGNATURES, TiffBlock
-from osediff_video.metadata.tiff_tags import ICC, IPTC, PHOTOSHOP, XMP
+from osediff_video.metadata.tiff_tags import IPTC, PHOTOSHOP, XMP
 from osediff_video.metadata.xmp_geometry import ORIENTATIONS
 from osediff_video.types import UPRIGHT, Orientation
 
 TAIL_BYTES = 1 << 16
 BITS = 258
+DECODED = (START, png.SIGNATURE, b"RIFF", *SIGNATURES)
 UNKNOWN_KIND = "not an image of a kind or layout that is known here"
 
 
@@ -66,40 +63,33 @@ def read_header(path: Path) -> FrameHeader:
                 return FrameHeader(path, problem="the file is empty")
             head = file.read(256)
             file.seek(0)
-            try:
-                with Image.open(file) as opened:
-                    return parse_header(path, opened, head, file)
-            except Image.UnidentifiedImageError:
-                return read_jpeg_header(path) if head.startswith(START) else read_float_header(path)
+            with suppress_damage(Exception), Image.open(file) as opened:
+                return parse_header(path, opened, head, file)
+            return read_unusual_header(path) if head.startswith(DECODED) else FrameHeader(path, problem=UNKNOWN_KIND)
     except ReadError:
         raise
     except Exception as error:  # decoders of malformed files raise what they happen to meet
         return FrameHeader(path, problem=first_line(error))
 
 
-def read_jpeg_header(path: Path) -> FrameHeader:
-    """Describe a JPEG that Pillow refuses, perhaps only for its metadata. Raises ValueError or OSError."""
-    file = io.BytesIO(drop_unreadable_segments(read_input(path)))
-    with suppress(Image.UnidentifiedImageError), Image.open(file) as opened:
-        return parse_header(path, opened, START, file)
-    return FrameHeader(path, problem=UNKNOWN_KIND)
-
-
-def read_float_header(path: Path) -> FrameHeader:
-    """Describe a file that Pillow does not know, which may be a TIFF of floats. Raises ValueError or OSError."""
-    with open_input(path) as file:
-        tiff = TiffBlock.view(read_input(path)) if file.read(4) in SIGNATURES else None
-    if tiff is None or not find_dtype(tiff):
-        return FrameHeader(path, problem=UNKNOWN_KIND)
-    icc = tiff.get_bytes("main", ICC)
-    in_srgb = profiles.space_of(icc) != "RGB" or profiles.is_srgb(icc)
+def read_unusual_header(path: Path) -> FrameHeader:
+    """Describe a file by decoding it, since its header or its end is not as Pillow expects."""
+    decoded = decode(read_input(path))
+    height, width = decoded.color.shape[:2]
+    metadata = decoded.metadata
     return FrameHeader(
-        path, read_tiff_geometry(tiff)[1], True, has_alpha(tiff), in_srgb, metadata=list_tiff_kinds(tiff)
+        path,
+        (width, height),
+        deep=decoded.color.itemsize > 1,
+        alpha=decoded.alpha is not None,
+        in_srgb=not decoded.icc or decoded.color.ndim == 2 or profiles.is_srgb(decoded.icc),
+        is_result=find_record(str(metadata.xmp)) is not None,
+        metadata=list_kinds(parse_exif(decoded.exif), metadata.xmp, metadata.iptc, b""),
     )
 
 
 def parse_header(path: Path, opened: Image.Image, head: bytes, file: BinaryIO) -> FrameHeader:
-    """Return what the opened file says. Raises ValueError for one that is cut off."""
+    """Return what the opened file says. Raises ValueError for one that may be cut off."""
     icc = opened.info.get("icc_profile")
     in_srgb = not icc or opened.mode == "CMYK" or profiles.space_of(icc) != "RGB" or profiles.is_srgb(icc)
     alpha, deep, (width, height) = opened.has_transparency_data, is_deep(opened, head), opened.size
@@ -111,9 +101,7 @@ def parse_header(path: Path, opened: Image.Image, head: bytes, file: BinaryIO) -
     if opened.format == "JPEG":
         file.seek(max(0, file.seek(0, os.SEEK_END) - TAIL_BYTES))
         if END not in file.read():
-            file.seek(0)
-            if not with_end(file.read()).endswith(END):
-                raise ValueError("the JPEG is cut off")
+            raise ValueError("the JPEG has no end")
     if turn.transpose:
         width, height = height, width
     is_result = find_record(str(opened.info.get("xmp", ""))) is not None

@@ -139,7 +139,7 @@ def test_formats_of_the_cinema_say_what_to_do(tmp_path, data, command):
         read(tmp_path, "x.png", data)
 
 
-def test_a_png_with_a_wrong_checksum_is_refused(tmp_path):
+def test_a_png_with_a_wrong_checksum_of_its_pixels_is_refused(tmp_path):
     data = bytearray(png.encode_deep(DEEP))
     data[len(data) // 2] ^= 1
     with pytest.raises(ImageError, match="checksum"):
