@@ -22,8 +22,8 @@ from cli.video_options import encoding, job_options, overwrite_option, video_opt
 from osediff_video.files.privacy import is_private
 from osediff_video.files.suffixes import is_photo, split_pattern
 from osediff_video.files.target import create_folder
+from osediff_video.planning.default_size import fit_factor
 from osediff_video.planning.order import Order
-from osediff_video.sources.names import fit_factor
 from osediff_video.workflow.batch.task import Task
 
 if TYPE_CHECKING:

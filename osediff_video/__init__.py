@@ -33,12 +33,12 @@ if TYPE_CHECKING:
     from osediff_video.options.encoding import Encoding
     from osediff_video.options.specs import option_specs
     from osediff_video.options.video import VideoOptions
+    from osediff_video.planning.default_size import output_name
     from osediff_video.planning.plan import VideoPlan
     from osediff_video.planning.presets import Preset, preset_names, read_preset
     from osediff_video.run.video import Result
     from osediff_video.sources.albums import is_album
     from osediff_video.sources.kinds import list_videos
-    from osediff_video.sources.names import output_name
     from osediff_video.stage import Format, Stage
     from osediff_video.types import Frame
     from osediff_video.types.progress import Progress
@@ -183,7 +183,7 @@ _MODULES = {
     "load_upscaler": "osediff_video.api",
     "model_names": "osediff_video.workflow.inspect.probe",
     "option_specs": "osediff_video.options.specs",
-    "output_name": "osediff_video.sources.names",
+    "output_name": "osediff_video.planning.default_size",
     "preset_names": "osediff_video.planning.presets",
     "preview": "osediff_video.workflow.preview.video",
     "preview_frame": "osediff_video.workflow.preview.frame",

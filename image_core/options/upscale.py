@@ -50,7 +50,7 @@ class UpscaleOptions:
 
     # fmt: off
     scale: float = option(
-        4.0, help="Upscale factor.", unset="the model's, 4 for auto; less if a video would exceed 4096 pixels",
+        4.0, help="Upscale factor.", unset="the model's, 4 for auto; less if a video would be too large to play",
         range=(MIN_SCALE, MAX_SCALE),
         group=SIZE, short_help=True,
     )

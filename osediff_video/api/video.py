@@ -81,7 +81,7 @@ def upscale(
     model: a name, a bundle folder, a community weights file, a torch module (see `load_upscaler`), or a loaded
         `Upscaler` with its options.
     scale: output size / input size, 1 to 8; None is that of `options` if it is set there, or else the model's
-        (4 for auto, 2 for lite-x2), lowered to keep both sides within 4096 pixels.
+        (4 for auto, 2 for lite-x2), lowered to what 4K players take.
     overwrite: replace an earlier result at the target. An edited result, or any other file, is moved aside.
     progress: called after every frame, and within a clip of a model that reads clips. An exception that it raises
         cancels the job and keeps the finished segments.
@@ -126,7 +126,8 @@ def upscale(
     order = Order(origin, name_result(settings.scale), settings.scale, encoding, video, overwrite, restart)
     refuse_clips(origin, order.target)
     if is_open:
-        settings = replace(settings, scale=choose_scale(order))
+        fitted = choose_scale(settings.scale, lambda factor: replace(order, target=name_result(factor), scale=factor))
+        settings = replace(settings, scale=fitted)
     output = name_result(settings.scale)
     order = replace(
         order, target=output, scale=settings.scale, stages=checked_stages(stages), keeps_private=target is None

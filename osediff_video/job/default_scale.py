@@ -1,5 +1,6 @@
 """Choose the factor of a video for which neither a scale nor a size was given, so that players take the result."""
 
+from collections.abc import Callable
 from contextlib import suppress
 
 from image_core.errors import OseDiffError
@@ -7,20 +8,26 @@ from osediff_video.files.suffixes import PIPE, ending, is_pattern, split_pattern
 from osediff_video.job.manifest import read_result_manifest
 from osediff_video.job.other_container import read_unfinished
 from osediff_video.job.result_store import find_record
+from osediff_video.migrations.default_scales import list_default_scales
+from osediff_video.planning.default_size import fit_factor
 from osediff_video.planning.order import Order
-from osediff_video.sources.names import fit_factor
 
 
-def choose_scale(order: Order) -> float:
-    """Return the factor for an order that has the model's own, under the name for that. Earlier work keeps it."""
+def choose_scale(most: float, order_at: Callable[[float], Order]) -> float:
+    """Return the factor, up to the model's. Earlier work keeps its own.
+
+    order_at: returns the order for a factor, with the target's name for that.
+    """
+    order = order_at(most)
     source = order.source
     is_frames = (source.is_dir() or is_pattern(source)) and not ending(order.target)
     if is_frames or order.options.effective_size:
-        return order.scale
+        return most
     with suppress(OseDiffError, OSError):  # the job names the cause
-        if not order.restart and has_work(order):
-            return order.scale
-    return fit_factor(source, order.scale, order.options)
+        for earlier in () if order.restart else list_default_scales(source, most, order.options):
+            if has_work(order_at(earlier)):
+                return earlier
+    return fit_factor(source, most, order.options)
 
 
 def has_work(order: Order) -> bool:

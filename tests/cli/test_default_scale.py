@@ -24,7 +24,9 @@ def read_width(path):
     return probe(path, scale=1).info.width
 
 
-@pytest.mark.parametrize(("width", "factor"), [(720, 4), (1024, 4), (1280, 3), (1920, 2), (3840, 1), (4200, 1)])
+@pytest.mark.parametrize(
+    ("width", "factor"), [(720, 4), (1024, 4), (1280, 3), (1920, 2), (2560, 1.5), (3840, 1), (4200, 1)]
+)
 def test_the_factor_and_the_name_follow_the_source(tmp_path, width, factor):
     source = write_strip(tmp_path / "a.mkv", width)
     name = f"a_x{factor}.mkv"
@@ -58,6 +60,17 @@ def test_each_video_of_a_folder_gets_its_own_factor_and_earlier_results_count(tm
     for _ in range(2):
         run(command, folder, "-o", out, *options, *QUICK)
         assert sorted(map(read_width, out.glob("*.mkv"))) == [2560, 3840, 7680]
+
+
+@pytest.mark.parametrize("name", [None, "named.mkv"])
+def test_a_result_of_the_former_default_still_counts(tmp_path, name):
+    source = write_strip(tmp_path / "a.mkv", 2560)
+    arguments = {"target": name and tmp_path / name, "encoding": Encoding(preset="ultrafast")}
+    earlier = upscale(source, scale=1, **arguments)
+    result = upscale(source, **arguments)
+    assert result.already_finished and result.target == earlier.target
+    run("upscale", source, *QUICK, *(["-o", earlier.target] if name else []))
+    assert {*tmp_path.glob("*.mkv")} == {source, earlier.target} and read_width(earlier.target) == 2560
 
 
 @pytest.mark.parametrize("name", [None, pytest.param("named.mkv", marks=pytest.mark.slow)])

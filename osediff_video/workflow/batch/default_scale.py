@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
 
 from osediff_video.workflow.batch.task import Task
@@ -18,10 +19,15 @@ def fit_task(task: Task, name: Callable[[Task], Task]) -> Task:
     from osediff_video.job.default_scale import choose_scale  # with PyAV, for which a refusal must not wait
 
     task = replace(task, derived=task.derived - {"scale"})
-    named = name(task)
-    if named.is_image or named.skip or (scale := choose_scale(named.order)) == task.options.scale:
+
+    @cache
+    def name_at(scale: float) -> Task:
+        return name(replace(task, options=replace(task.options, scale=scale)))
+
+    named = name_at(task.options.scale)
+    if named.is_image or named.skip:
         return named
-    return name(replace(task, options=replace(task.options, scale=scale)))
+    return name_at(choose_scale(task.options.scale, lambda scale: name_at(scale).order))
 
 
 def fit_named_task(task: Task, output: Path | None) -> Task:

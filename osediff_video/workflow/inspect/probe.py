@@ -111,7 +111,7 @@ def probe(
             return Order(origin, place, factor, encoding or Encoding(), video, overwrite)
 
         if is_open:
-            options = replace(options, scale=choose_scale(build_order(options.scale)))
+            options = replace(options, scale=choose_scale(options.scale, build_order))
         plan = plan_video(build_order(options.scale))
     resolve_plan(plan, model, options).accept(report)
     return plan

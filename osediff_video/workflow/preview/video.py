@@ -34,10 +34,10 @@ from osediff_video.media.writing.encoder_threads import prepend_parameter
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.parsing import to_fraction
 from osediff_video.options.video import VideoOptions
+from osediff_video.planning.default_size import fit_factor
 from osediff_video.planning.order import Order
 from osediff_video.planning.output_format import output_size
 from osediff_video.planning.plan import VideoPlan
-from osediff_video.sources.names import fit_factor
 from osediff_video.sources.open import open_source
 from osediff_video.types.progress import ActivityReports, Progress, reporting_activity
 from osediff_video.warmup import filter_image
