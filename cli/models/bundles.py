@@ -79,16 +79,16 @@ def import_model(
     from image_core.models.catalogue import models_folder
     from image_core.models.download.pull import find_base
     from image_core.models.importers.base_formats import check_base_folder
-    from image_core.models.importers.detect import import_files, recognize_files
+    from image_core.models.importers.detect import choose_name, import_files, recognize_files
 
     if base:
         check_base_folder(base)
     files = recognize_files(weights)
-    target = output or models_folder() / files.name
+    target = output or models_folder() / choose_name(files)
     base = base or find_base(files.name, say)
     extras = {"vae": vae, "tokenizer": tokenizer, "tagger": tagger, "dape": dape, "tiny_decoder": tiny_decoder}
     bundle = import_files(files, base, extras, target, merge=merge, prompts=prompts, half=half)
-    say(f"{bundle.path}: ready, use it with --model {bundle.path if output else target.name}")
+    say(f"{bundle.path}: ready, use it with --model {quote_argument(str(output or target.name))}")
 
 
 def import_bundle(folder: Path, output: Path | None) -> None:

@@ -22,9 +22,23 @@ def migrate_description(stored: Mapping[str, Any]) -> dict[str, Any]:
         values = describe_by_name(values["name"], kind) | values
     values.setdefault("networks", networks)
     values.setdefault("controls", [])
+    if isinstance(values.get("card"), dict):
+        values["card"] = migrate_card(values["card"])
     if isinstance(values["kind"], str) and values["kind"] in KINDS:  # the reader refuses any other
         values.setdefault("precision", KINDS[values["kind"]].precision)
     return values
+
+
+def migrate_card(card: dict[str, Any]) -> dict[str, Any]:
+    """Return a card that says whether its weights are the published ones, as up to 0.12.0 all imports claimed.
+
+    Those releases stored another kind of hash than the one that is published, so only the file's name can tell.
+    """
+    if "published" in card or not str(card.get("summary")).startswith("The published OSEDiff"):
+        return card
+    if card.get("weights") in ("osediff.pkl", "osediff_face.pkl"):
+        return card | {"published": True}
+    return card | {"published": False, "summary": "Imported weights in the layout of OSEDiff; wants a GPU."}
 
 
 def describe_by_name(name: str, kind: str) -> dict[str, Any]:

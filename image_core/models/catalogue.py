@@ -210,7 +210,12 @@ def best_model(known: Mapping[str, Path], report: Callable[[str], None], device:
         except CheckpointError as error:
             report(f"note: {name} is skipped: {error}")
             continue
-        if not bundle.kind.is_large or choose_device_name(device) != "cpu":
+        if not bundle.kind.is_large:
+            return bundle
+        if not bundle.config.card.get("published"):
+            report(f"note: {name} is skipped, since it does not hold the published weights; --model {name} uses it")
+            continue
+        if choose_device_name(device) != "cpu":
             return bundle
         if is_runnable(bundle):
             report(
@@ -237,8 +242,8 @@ def install_bundle(folder: Path, target: Path | None = None) -> Bundle:
     return read_bundle(target)
 
 
-def check_free_name(name: str) -> None:
-    """Raise OutputError if a model of this name would hide another one, or be hidden."""
+def check_free_name(name: str, origin: str = "folder") -> None:
+    """Raise OutputError if a model of this name would hide another one, or be hidden. origin: of the name."""
     from image_core.models.published import KNOWN
 
     if (models_folder() / name).exists():
@@ -246,7 +251,7 @@ def check_free_name(name: str) -> None:
         raise OutputError(f"{name}: is installed already; to replace it, first run {remove}")
     reserved = ("auto", "none", FACES, *AUTOMATIC, *TIERS, *installed(), *entries(), *KNOWN)
     if name.startswith(".") or name.lower() in reserved:
-        raise OutputError(f"{name}: this name is not free for a model; rename its folder")
+        raise OutputError(f"{name}: this name is not free for a model; rename its {origin}")
 
 
 def remove_model(name: str) -> Path:

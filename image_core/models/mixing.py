@@ -16,7 +16,7 @@ from image_core.errors import CheckpointError
 from image_core.storage.tensors import read_safetensors
 
 ALIKE = ("autoencoder", "timestep", "alpha_bar", "prediction", "latent_scale", "prompts", "licence", "pinned")
-OF_ONE_MODEL = ("measured", "limits", "history")  # of the card: not true of a mixture
+OF_ONE_MODEL = ("measured", "limits", "history", "published")  # of the card: not true of a mixture
 
 
 def mix_models(first: Bundle, second: Bundle, share: float, out: Path, card: dict[str, Any] | None = None) -> Bundle:

@@ -2,10 +2,11 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from pathlib import Path
 
 from image_core.errors import CheckpointError
 from image_core.kinds import DISTILLED, DUAL_LORA, SEEDVR2, STABLE_DIFFUSION
-from image_core.models.download_sources import SPACE, Download, Link
+from image_core.models.download_sources import SPACE, Download, Link, matches
 from image_core.models.licences import BASE_LICENCES, LICENCE
 
 BASE_GB = 2.58
@@ -262,6 +263,13 @@ KNOWN: Mapping[str, Known] = {
     "pisa-sr": PISA_SR,
     "seedvr2": SEEDVR2_3B,
 }
+
+
+def is_published(weights: Path, name: str) -> bool:
+    """Return whether a file has the hash of the weights that were published for a model."""
+    path = KNOWN[name].files["weights"]
+    digest = KNOWN[name].find_download(path).files[path]
+    return digest is not None and weights.is_file() and matches(weights, digest)
 
 
 def refuse_options(name: str, options: Mapping[str, object]) -> None:

@@ -1,5 +1,7 @@
 """Write seeded files in the published layouts, and let `models pull` take them from a local server."""
 
+import hashlib
+import json
 import math
 import shutil
 import sys
@@ -162,3 +164,18 @@ def redirect_downloads(patch: pytest.MonkeyPatch, root: Path, address: str, fold
     patch.setattr("huggingface_hub.constants.HUGGINGFACE_CO_URL_TEMPLATE", template)
     patch.setattr("huggingface_hub.constants.HF_HUB_CACHE", str(folder.with_name("hub-cache")))
     patch.setattr("huggingface_hub.constants.HF_HUB_OFFLINE", False)
+
+
+def copy_as_published(bundle, target):
+    """Copy a tiny bundle, with the card that the published weights get."""
+    shutil.copytree(bundle, target)
+    description = json.loads((target / "bundle.json").read_text())
+    description["card"]["published"] = True
+    (target / "bundle.json").write_text(json.dumps(description))
+
+
+def publish(patch, name, weights):
+    """Make `weights` the published file of a model, by its hash."""
+    known = KNOWN[name]
+    files = {known.files["weights"]: hashlib.sha256(weights.read_bytes()).hexdigest()}
+    patch.setitem(KNOWN, name, replace(known, download=replace(known.download, files=files)))

@@ -6,12 +6,13 @@ from pathlib import Path
 
 from image_core.bundle import Bundle
 from image_core.errors import CheckpointError, OutputError
-from image_core.kinds import DISTILLED, DUAL_LORA, SEEDVR2
+from image_core.kinds import DISTILLED, DUAL_LORA, SEEDVR2, STABLE_DIFFUSION
+from image_core.models.catalogue import check_free_name
 from image_core.models.importers import adcsr, pisa_sr, seedvr2
 from image_core.models.importers import osediff as official
 from image_core.models.importers.base import build_empty_networks
 from image_core.models.importers.osediff_layout import UNET_KEYS, read_official, refuse_namesake
-from image_core.models.published import KNOWN, refuse_options
+from image_core.models.published import KNOWN, is_published, refuse_options
 from image_core.networks.seedvr2.files import find_role
 from image_core.storage.files import refuse_stand_ins
 from image_core.storage.tensors import TensorFile, check_dictionary, is_safetensors, load_torch
@@ -48,6 +49,17 @@ def recognize_files(paths: Sequence[Path]) -> ModelFiles:
             f"or run osediff-video models pull {name}"
         )
     return ModelFiles(name, **roles)
+
+
+def choose_name(files: ModelFiles) -> str:
+    """Return the name to install a model under. Other weights than OSEDiff's published ones go by their file's name.
+
+    Raises OutputError if that is taken.
+    """
+    if KNOWN[files.name].kind != STABLE_DIFFUSION or is_published(files.weights, files.name):
+        return files.name
+    check_free_name(files.weights.stem, "file")
+    return files.weights.stem
 
 
 def identify_file(path: Path) -> tuple[str, str]:

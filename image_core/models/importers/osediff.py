@@ -13,12 +13,12 @@ from image_core.bundle import TAGGER_FILES, Bundle, BundleConfig, new_bundle, sa
 from image_core.bundle.description import BASE_CONV_IN
 from image_core.errors import CheckpointError, OutputError
 from image_core.lora import merge_lora, merged
-from image_core.models.download_sources import matches
 from image_core.models.importers.base import BaseFacts, check_base, find_weights, load_vae, open_unet
 from image_core.models.importers.base_formats import open_base
 from image_core.models.importers.osediff_layout import read_official
 from image_core.models.importers.single_file import read_vae
 from image_core.models.licences import BASE_LICENCES, TAGGER_LICENCE, TINY_LICENCE
+from image_core.models.published import is_published
 from image_core.models.tiny_decoder import copy_tiny
 from image_core.models.write_bundle import describe_files, write_lora, write_network, write_prompts
 from image_core.options.upscale import UpscaleOptions
@@ -28,11 +28,9 @@ from image_core.storage.files import flush_to_disk, sha256
 from image_core.storage.permissions import staging_folder
 from image_core.storage.tensors import fill
 
-FACE_BLOB_ID = "4465e04da247be8f9af700f8cafbbd906439430c"
-"""The git blob id of the published osediff_face.pkl."""
-
 SUMMARY = "The published OSEDiff: invents plausible detail; wants a GPU."
 FACE_SUMMARY = "The published OSEDiff for faces, trained on portraits: invents plausible detail; wants a GPU."
+OTHER_SUMMARY = "Imported weights in the layout of OSEDiff; wants a GPU."
 
 
 @dataclass(frozen=True)
@@ -125,7 +123,7 @@ def is_face_model(weights: Path) -> bool:
 
     Only the name can mark other face weights: the published layout has no key for that.
     """
-    return "face" in weights.name or (weights.is_file() and matches(weights, FACE_BLOB_ID))
+    return is_published(weights, "sd21-face") or ("face" in weights.name and not is_published(weights, "sd21"))
 
 
 def describe(name: str, facts: BaseFacts, parts: Ingredients, prompts: tuple[str, ...], merged: bool) -> BundleConfig:
@@ -134,7 +132,9 @@ def describe(name: str, facts: BaseFacts, parts: Ingredients, prompts: tuple[str
     used["tiny_decoder"] = parts.tiny_decoder
     used["base_unet"] = find_weights(parts.base / "unet")  # its hash lets a later pull recognize the base
     is_face = is_face_model(parts.weights)
-    card: dict[str, Any] = {"summary": FACE_SUMMARY if is_face else SUMMARY}
+    published = is_published(parts.weights, "sd21-face" if is_face else "sd21")
+    summary = FACE_SUMMARY if is_face else SUMMARY
+    card: dict[str, Any] = {"summary": summary if published else OTHER_SUMMARY, "published": published}
     card |= {"base": parts.base.name, "merged": merged}
     card |= describe_files(used)
     return BundleConfig(

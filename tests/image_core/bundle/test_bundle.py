@@ -16,6 +16,7 @@ from image_core.networks.local_strength.detectors import FACES, TEXT
 from image_core.prompts.embedding import Prompts
 from image_core.storage.files import sha256
 from osediff_video.stages.interpolation import network
+from tests.support.published_files import copy_as_published
 
 
 @pytest.fixture
@@ -126,7 +127,7 @@ def test_models_are_found_by_name_folder_and_auto(tiny_bundle, tmp_path, monkeyp
     monkeypatch.setattr("image_core.models.catalogue.choose_device_name", lambda _: "cuda:0")
     if models_folder().is_relative_to(tmp_path):  # where the platform's convention follows XDG
         models_folder().mkdir(parents=True)
-        shutil.copytree(tiny_bundle.path, models_folder() / "sd21")
+        copy_as_published(tiny_bundle.path, models_folder() / "sd21")
         assert (
             set(installed())
             == {"lite", "lite-faithful", "lite-x2", "lite-x2-faithful", "lite-x2-fast", "lite-x2-small", "sd21"}

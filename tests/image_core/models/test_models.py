@@ -25,6 +25,8 @@ from image_core.prompts.embedding import Prompts
 from image_core.storage.tensors import fill
 from image_core.upscalers.choice import choose_model
 from tests.support.published_files import (
+    copy_as_published,
+    publish,
     redirect_downloads,
     serve_adcsr,
     serve_base,
@@ -120,9 +122,9 @@ def test_import_knows_faces_takes_every_part_and_half_precision(
     tiny_base, tiny_weights, tiny_ram, tmp_path, monkeypatch
 ):
     monkeypatch.setattr("image_core.models.catalogue.models_folder", lambda: tmp_path / "models")
-    shutil.copy(tiny_weights, tmp_path / "osediff_face.pkl")
+    publish(monkeypatch, "sd21-face", tiny_weights)
     messages = command(
-        "models", "import", "--base", tiny_base, "--weights", tmp_path / "osediff_face.pkl", "--half", "--merge",
+        "models", "import", "--base", tiny_base, "--weights", tiny_weights, "--half", "--merge",
         "--vae", tiny_base / "vae" / "diffusion_pytorch_model.safetensors",
         "--tagger", tiny_ram / "ram_swin_large_14m.pth", "--dape", tiny_ram / "DAPE.pth",
     )  # fmt: skip
@@ -172,7 +174,7 @@ def test_a_damaged_model_hides_no_other(remaining):
 
 
 def test_auto_takes_no_model_that_needs_minutes_for_a_frame(remaining):
-    shutil.copytree(remaining / "mine", remaining / "sd21")
+    copy_as_published(remaining / "mine", remaining / "sd21")
     messages = []
     assert choose_model("auto", "cpu", report=messages.append).bundle.config.name == "lite"
     assert len(messages) == 1 and "without a GPU" in messages[0]
@@ -181,13 +183,37 @@ def test_auto_takes_no_model_that_needs_minutes_for_a_frame(remaining):
 
 def test_auto_uses_the_device_that_is_asked_for(remaining, monkeypatch):
     monkeypatch.setattr("image_core.models.catalogue.choose_device_name", {"auto": "cuda:0", "cpu": "cpu"}.get)
-    shutil.copytree(remaining / "mine", remaining / "sd21")
+    copy_as_published(remaining / "mine", remaining / "sd21")
     assert [choose_model("auto", "cpu").bundle.config.name, find_model("auto").config.name] == ["lite", "tiny"]
+
+
+def test_only_the_published_file_is_called_so_and_becomes_the_default(remaining, tiny_base, tiny_weights, monkeypatch):
+    monkeypatch.setattr("image_core.models.catalogue.choose_device_name", lambda _: "cuda:0")
+    words = "models", "import", "--base", tiny_base, "--weights", shutil.copy(tiny_weights, remaining / "osediff.pkl")
+    assert "--model osediff" in command(*words)
+    assert "published" not in find_model("osediff").config.card["summary"] and find_model("auto").config.name == "lite"
+    (remaining / "osediff").rename(remaining / "sd21")
+    assert find_model("auto").config.name == "lite"
+    shutil.rmtree(remaining / "sd21")
+
+    publish(monkeypatch, "sd21", tiny_weights)
+    assert "--model sd21" in command(*words)
+    assert "published" in find_model("auto").config.card["summary"]
+
+
+@pytest.mark.parametrize(("weights", "default"), [("osediff.pkl", "tiny"), ("model_2001.pkl", "lite")])
+def test_an_earlier_import_is_the_default_only_under_the_published_name(remaining, monkeypatch, weights, default):
+    monkeypatch.setattr("image_core.models.catalogue.choose_device_name", lambda _: "cuda:0")
+    stored = (remaining / "mine").rename(remaining / "sd21") / "bundle.json"
+    card = {"summary": "The published OSEDiff: invents plausible detail; wants a GPU.", "weights": weights}
+    stored.write_text(json.dumps(json.loads(stored.read_text()) | {"card": card}))
+    assert find_model("auto").config.name == default
+    assert ("published" in find_model("sd21").config.card["summary"]) == (default == "tiny")
 
 
 def test_auto_passes_over_a_damaged_model(remaining, monkeypatch):
     monkeypatch.setattr("image_core.models.catalogue.choose_device_name", lambda _: "cuda:0")
-    shutil.copytree(remaining / "mine", remaining / "sd21")
+    copy_as_published(remaining / "mine", remaining / "sd21")
     assert find_model("auto").config.name == "tiny"
     (remaining / "sd21" / "unet.safetensors").unlink()
     messages = []
