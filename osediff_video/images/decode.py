@@ -11,8 +11,10 @@ from PIL import Image
 
 from image_core.reporting.remarks import Remark
 from osediff_video.images import deep, png, profiles
+from osediff_video.images.avif import read_deep_avif
 from osediff_video.images.decoded import Decoded, check_memory
 from osediff_video.images.embedded import find_turn, parse_block, read_embedded, read_tiff_tags, turn_metadata
+from osediff_video.images.gain_map import turn_gain_map
 from osediff_video.images.hdr_stills import read_avif_hdr
 from osediff_video.images.heic import decode_heic
 from osediff_video.images.multi_picture import MP_ENTRIES
@@ -52,10 +54,10 @@ def decode(data: bytes) -> Decoded:
     if not data:
         raise ValueError("the file is empty")
     if kind := CINEMA.get(data[:4]):
-        light = "-apply_trc iec61966_2_1 " if kind == "EXR" else ""
+        light = "-vf scale=out_transfer=srgb " if kind == "EXR" else ""
         raise ValueError(
-            f"{kind} cannot be read by the libraries here; convert it to PNG of 16 bits first: "
-            f"ffmpeg {light}-i IN.{kind.lower()} -pix_fmt rgb48be OUT.png"
+            f"{kind} cannot be read by the libraries here; convert it to PNG of 16 bits with a current FFmpeg: "
+            f"ffmpeg -i IN.{kind.lower()} {light}-pix_fmt rgb48be OUT.png"
         )
     if is_heic(data):
         result = decode_heic(data)
@@ -107,11 +109,12 @@ def decode_by_pillow(stored: bytes) -> Decoded:
         if opened.format == "AVIF":  # whose own boxes count, which Pillow puts into EXIF
             turn = ORIENTATIONS.get(opened.getexif().get(ORIENTATION, 1), UPRIGHT)
         attached = find_attached(data, result.metadata.xmp, turn != UPRIGHT)
+        attached, xmp = turn_gain_map(attached, result.metadata.xmp, turn)
         if more_images and attached.names == (PREVIEW,) and not has_only_previews(opened):
             attached = Attached()
     if not {GAIN_MAP, PREVIEW} & {*attached.names}:  # which Pillow counts as images
         result.notes[:0] = more_images
-    result.metadata = replace(result.metadata, attached=attached)
+    result.metadata = replace(result.metadata, attached=attached, xmp=xmp)
     turn_pixels(result, turn)
     turn_metadata(result, block, turn)
     return result
@@ -188,7 +191,11 @@ def decode_pixels(opened: Image.Image, data: bytes, clear: bytes | None, notes: 
             return with_profile(Decoded(np.asarray(opened).astype(np.uint16), notes=notes), icc)
         levels, note = deep.scale_floats(np.asarray(opened))
         return with_profile(Decoded(levels, notes=[*notes, note]), icc)
-    notes += reduced_depth(opened, data)
+    if (bits := read_bit_depth(opened, data)) > 8:
+        pair = read_deep_avif(data, opened) if opened.format == "AVIF" else deep.read_jpeg2000(data, opened, bits)
+        if pair is not None:
+            return with_profile(Decoded(pair[0], pair[1], notes=notes), icc)
+        notes.append(f"its {bits} bits are read as 8 in this layout; convert it to a 16-bit PNG to keep them")
     if opened.mode in ("CMYK", "LAB"):
         return Decoded(through_profile(opened, icc, notes), notes=notes)
     has_alpha = opened.has_transparency_data
@@ -233,14 +240,14 @@ def through_profile(opened: Image.Image, icc: bytes | None, notes: list[str]) ->
     return cast(ImageArray, np.asarray(opened.convert("RGB")))
 
 
-def reduced_depth(opened: Image.Image, data: bytes) -> list[str]:
-    """Say that AVIF or JPEG 2000 of more than 8 bits is read at 8."""
+def read_bit_depth(opened: Image.Image, data: bytes) -> int:
+    """Return the bit depth of an AVIF or a JPEG 2000, whose colours Pillow reduces to 8 bits; 8 for other formats."""
     bits = 8
     if opened.format == "AVIF" and (place := data.find(b"av1C")) > 0 and len(data) > place + 6:
         bits = (8, 8, 10, 12)[data[place + 6] >> 5 & 3]  # the flags high_bitdepth and twelve_bit
     elif opened.format == "JPEG2000" and (place := data.find(b"\xff\x4f\xff\x51")) >= 0 and len(data) > place + 42:
         bits = (struct.unpack_from(">B", data, place + 42)[0] & 127) + 1
-    return [f"its {bits} bits are read as 8; convert it to a 16-bit PNG to keep them"] if bits > 8 else []
+    return bits
 
 
 def first_line(error: Exception) -> str:

@@ -20,6 +20,11 @@ MOST_CLIPPED = 0.25
 Deep = NDArray[np.uint16]
 
 
+def rescale(codes: NDArray[Any], white: int) -> Deep:
+    """Return samples with their `white` at 65535."""
+    return cast(Deep, ((np.minimum(codes, white).astype(np.uint32) * WHITE + white // 2) // white).astype(np.uint16))
+
+
 def read_pnm(data: bytes) -> Deep | None:
     """Return the pixels of a PGM or PPM of more than 8 bits, (H, W) or (H, W, 3); None for any other file.
 
@@ -37,8 +42,7 @@ def read_pnm(data: bytes) -> Deep | None:
         codes = np.array(re.sub(rb"#[^\n\r]*", b"", rest).split()[:count], np.uint32)
     if len(codes) < count or count == 0:
         raise ValueError(f"holds {len(codes)} samples of {count}: it is cut off")
-    values = (np.minimum(codes, peak).astype(np.uint32) * WHITE + peak // 2) // peak
-    return values.astype(np.uint16).reshape((height, width, 3)[: 2 if channels == 1 else 3])
+    return rescale(codes, peak).reshape((height, width, 3)[: 2 if channels == 1 else 3])
 
 
 def read_deep_png(data: bytes, loaded: Image.Image, clear: bytes | None) -> tuple[Deep, Plane | None]:
@@ -55,6 +59,17 @@ def read_deep_png(data: bytes, loaded: Image.Image, clear: bytes | None) -> tupl
     return color, alpha
 
 
+def read_jpeg2000(data: bytes, loaded: Image.Image, bits: int) -> tuple[Deep, Plane | None] | None:
+    """Return colour and alpha of a JPEG 2000 in RGB of more than 8 bits; None for another layout."""
+    if loaded.mode not in ("RGB", "RGBA") or bits > 16:
+        return None
+    try:
+        pixels = rescale(decoded(data), (1 << bits) - 1)
+    except ValueError:
+        return None
+    return pixels[..., 2::-1], pixels[..., 3] if loaded.mode == "RGBA" else None
+
+
 def read_twelve_bits(loaded: Image.Image) -> tuple[Deep, None] | None:
     """Return the levels of a grey TIFF of 12 bits; None for at most 8 bits, and for 32-bit integers.
 
@@ -66,7 +81,7 @@ def read_twelve_bits(loaded: Image.Image) -> tuple[Deep, None] | None:
         return None
     if set(tags.get(SAMPLE_FORMAT, (UNSIGNED,))) != {UNSIGNED} or bits != {12}:
         raise ValueError(f"holds signed or {max(bits)}-bit numbers as {loaded.mode}; save it as unsigned 16 bit")
-    codes = ((np.asarray(loaded).astype(np.uint32) * WHITE + 2047) // 4095).astype(np.uint16)
+    codes = rescale(np.asarray(loaded), 4095)
     return (WHITE - codes if tags.get(PHOTOMETRIC) == WHITE_IS_ZERO else codes), None
 
 

@@ -44,7 +44,7 @@ NOTHING = Attached()
 
 
 def find_attached(data: bytes, xmp: bytes | None, turned: bool, known: tuple[str, ...] = ()) -> Attached:
-    """Return what lies behind an image. turned: the image was, so that its gain map would have to be. known: names."""
+    """Return what lies behind an image. turned: the image was, so that a depth map no longer fits. known: names."""
     is_jpeg = data.startswith(START)
     said, behind = xmp or b"", data[end_of_jpeg(data) :] if is_jpeg else b""
     images = appended_images(behind)
@@ -57,7 +57,7 @@ def find_attached(data: bytes, xmp: bytes | None, turned: bool, known: tuple[str
     if not names and behind.strip(b"\0\xff") and CREDENTIALS not in behind:
         names.append(name_trailer(data, behind))
     video = find_video(behind if is_jpeg else data[8:]) if MOVING_PART in names else b""
-    if not names or PREVIEW in names or (turned and {GAIN_MAP, DEPTH_MAP} & {*names}):
+    if not names or PREVIEW in names or (turned and DEPTH_MAP in names):
         return Attached(tuple(names), video=video)
     found = (data[start:end] for _, start, end in (segments(data) if is_jpeg else ()))
     return Attached(

@@ -5,6 +5,7 @@ import struct
 from fractions import Fraction
 
 import av
+import cv2
 import numpy as np
 import pytest
 from PIL import Image, ImageCms, PngImagePlugin
@@ -132,7 +133,7 @@ def test_what_cannot_be_read_right_is_refused_in_one_line(tmp_path, data):
 
 
 @pytest.mark.parametrize(("data", "command"), [
-    (b"v/1\x01" + bytes(99), "ffmpeg -apply_trc iec61966_2_1 -i IN.exr"), (b"SDPX" + bytes(99), "ffmpeg -i IN.dpx"),
+    (b"v/1\x01" + bytes(99), "-i IN.exr -vf scale=out_transfer=srgb"), (b"SDPX" + bytes(99), "ffmpeg -i IN.dpx"),
 ])  # fmt: skip
 def test_formats_of_the_cinema_say_what_to_do(tmp_path, data, command):
     with pytest.raises(ImageError, match=command):
@@ -176,16 +177,26 @@ def test_resolution_is_rotated_with_the_image(tmp_path):
 
 @pytest.mark.integration
 @pytest.mark.parametrize(("transfer", "chunks"), [(16, ((b"cICP", bytes((9, 16, 0, 1))),)), (13, ())])
-def test_a_ten_bit_avif_reports_its_depth_and_keeps_hdr_tags(tmp_path, transfer, chunks):
+def test_a_ten_bit_avif_keeps_its_depth_and_hdr_tags(tmp_path, transfer, chunks):
     with keeping_priority(), av.open(tmp_path / "in.avif", "w") as container:
         stream = container.add_stream("libsvtav1", width=64, height=64, pix_fmt="yuv420p10le")
         stream.codec_context.color_primaries = 9 if chunks else 1
         stream.codec_context.color_trc = transfer
-        container.mux(stream.encode(av.VideoFrame.from_ndarray(sample_image(0, 64, 64))))
+        ramp = np.linspace(20_000, 22_000, 64).astype(np.uint16)  # of 8 code values in 8 bits
+        frame = av.VideoFrame.from_ndarray(np.tile(ramp[:, None, None], (1, 64, 3)), format="rgb48le")
+        container.mux(stream.encode(frame))
         container.mux(stream.encode())
     image = read_image(tmp_path / "in.avif")
-    assert "10 bits are read as 8" in str(image.notes)
+    assert image.image.dtype == np.uint16 and not image.notes
+    assert len(np.unique(image.image[..., 1])) > 16 and np.abs(image.image[:, 0, 1] - ramp.astype(int)).mean() < 200
     assert image.metadata.colors == chunks
+
+
+def test_a_jpeg_2000_keeps_sixteen_bits(tmp_path):
+    pixels = np.random.default_rng(0).integers(0, 65536, (64, 64, 3), np.uint16)
+    cv2.imwrite(tmp_path / "in.jp2", pixels[..., ::-1], [cv2.IMWRITE_JPEG2000_COMPRESSION_X1000, 1000])
+    image = read_image(tmp_path / "in.jp2")
+    assert np.array_equal(image.image, pixels) and not image.notes
 
 
 def test_exif_states_the_new_size_and_none_of_a_tiffs_structure(tmp_path):

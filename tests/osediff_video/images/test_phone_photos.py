@@ -118,7 +118,7 @@ def test_what_lies_behind_a_jpeg_goes_on_in_a_jpeg(tmp_path, said, orientation, 
     assert said.split(b"=")[0] not in other.metadata.xmp and b"Item:Length" not in other.metadata.xmp
 
 
-def test_a_gain_map_does_not_lie_across_a_turned_image(tmp_path):
+def test_an_unreadable_gain_map_does_not_lie_across_a_turned_image(tmp_path):
     found = read(tmp_path, "x.jpg", phone_jpeg(GAIN, 6))
     result, lost = found.fitted(".jpg")
     assert lost == ["left out: its HDR gain map"] and not result.metadata.attached.data
@@ -190,3 +190,25 @@ def test_sizes_in_xmp_and_exif_grow_with_the_image(tmp_path):
     assert re.findall(rb"-?\d+", found.metadata.xmp) == [b"128", b"-6", b"9", b"64", b"72", b"64", b"72", b"21"]
     exif.load(found.exif)
     assert (exif[256], exif[257]) == (64, 72)
+
+
+@pytest.mark.parametrize("orientation", range(2, 9))
+def test_a_gain_map_is_turned_with_its_image(tmp_path, orientation):
+    picture = Image.fromarray(sample_image(0))
+    exif = Image.Exif()
+    exif[0x0112] = orientation
+    gain_map = io.BytesIO()
+    picture.convert("L").save(gain_map, "JPEG", quality=95, xmp=XMP % GAIN, exif=exif, extra=ISO)
+    primary = io.BytesIO()
+    xmp = (XMP % (GAIN + b" " + MOTION)).replace(b"5000", b"%d" % gain_map.tell())
+    picture.save(primary, "JPEG", quality=95, xmp=xmp, exif=exif)
+    result, lost = read(tmp_path, "x.jpg", primary.getvalue() + gain_map.getvalue() + BEHIND).fitted(".jpg")
+    write_image(tmp_path / "out.jpg", result)
+
+    written = (tmp_path / "out.jpg").read_bytes()
+    behind = written[end_of_jpeg(written) :].removesuffix(BEHIND)
+    assert not lost and written.endswith(BEHIND) and GAIN in behind and ISO in behind
+    assert b'Item:Length="%d"' % len(behind) in result.metadata.xmp
+    with Image.open(io.BytesIO(behind)) as turned, Image.open(tmp_path / "out.jpg") as image:
+        assert not turned.getexif()
+        assert np.abs(np.asarray(turned, int) - np.asarray(image.convert("L"))).mean() < 2
