@@ -13,7 +13,7 @@ from av.stream import Disposition, Stream
 from av.video.stream import VideoStream
 
 from image_core.errors import MediaError
-from image_core.storage.reading import describe_failure
+from image_core.storage.reading import describe_failure, open_input
 from osediff_video.files.suffixes import PIPE
 from osediff_video.media.accessors import get_stream, read_rational
 from osediff_video.media.demuxing.feed import Feed
@@ -91,7 +91,8 @@ def open_demuxer(
             source = choose_input(path, programme, window)
             if isinstance(source, Feed):
                 stack.callback(source.release)
-            container = av.open(source, "r", options=options, container_options=LOCAL, timeout=IO_TIMEOUT_S)
+            name = "mjpeg" if is_raw_mjpeg(path) else None
+            container = av.open(source, "r", name, options=options, container_options=LOCAL, timeout=IO_TIMEOUT_S)
         except (av.FFmpegError, ValueError, OSError) as error:
             raise MediaError(
                 f"{path}: not a video that FFmpeg can read, or cut off before its index ({reason(error)})"
@@ -103,6 +104,14 @@ def open_demuxer(
         with container:
             check_reads(container)
             yield container
+
+
+def is_raw_mjpeg(path: Path) -> bool:
+    """Return whether a file is a bare series of JPEGs, which FFmpeg may take for one image."""
+    if path.suffix.lower() not in (".mjpeg", ".mjpg") or not path.is_file():
+        return False
+    with open_input(path) as file:
+        return file.read(3) == b"\xff\xd8\xff"
 
 
 def choose_input(path: Path, programme: Programme | None, window: range | None) -> Feed | Replay | str:

@@ -64,6 +64,8 @@ STEREO_PACKING = {
 }
 """Views across / views down, by Matroska's stereo mode."""
 
+PHONE_TAGS = ("com.android.", "com.apple.quicktime.model")
+
 ALPHA_DECODER = {"vp8": "libvpx", "vp9": "libvpx-vp9"}
 """FFmpeg's own decoders of these drop the alpha plane that the tag `alpha_mode` announces."""
 
@@ -121,6 +123,7 @@ def probe(path: Path, samples_size: bool = True) -> VideoInfo:
             sample_aspect_ratio=1 / ratio if orientation.transpose else ratio,
             view_aspect=view_aspect,
             has_aspect_tag=bool(stream.sample_aspect_ratio or stream.codec_context.sample_aspect_ratio),
+            is_from_phone=is_from_phone(container, stream),
             orientation=orientation,
             display_matrix=matrix,
             pix_fmt=frame.format.name,
@@ -138,6 +141,13 @@ def probe(path: Path, samples_size: bool = True) -> VideoInfo:
             if container.format.name in STREAMED
             else Fraction(0),
         )
+
+
+def is_from_phone(container: InputContainer, stream: VideoStream) -> bool:
+    """Return whether a file has a phone's tags, or the track name by which early Android phones are known."""
+    has_tags = any(key.lower().startswith(PHONE_TAGS) for key in container.metadata)
+    is_3gp = container.metadata.get("major_brand", "").startswith("3g")
+    return has_tags or is_3gp or stream.metadata.get("handler_name") == "VideoHandle"
 
 
 def measure_gif(path: Path) -> Fraction:

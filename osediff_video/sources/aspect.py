@@ -18,10 +18,15 @@ def sd_aspects(info: VideoInfo) -> tuple[str, str] | None:
     return ("3:4", "9:16") if is_rotated else ("4:3", "16:9")
 
 
+def has_unknown_aspect(info: VideoInfo) -> bool:
+    """Return whether nothing tells the shape of a video's pixels. Those of a phone are square."""
+    return not (info.has_aspect_tag or info.is_from_phone)
+
+
 def with_aspect(info: VideoInfo, aspect: str | None) -> VideoInfo:
     """Return the facts of a source that is shown at this aspect ratio. info: of the whole upright frame."""
     if aspect == AUTO_ASPECT:
-        usual = None if info.has_aspect_tag else sd_aspects(info)
+        usual = sd_aspects(info) if has_unknown_aspect(info) else None
         aspect = usual[0] if usual else None
     if aspect is None:
         return info
@@ -34,7 +39,7 @@ def with_aspect(info: VideoInfo, aspect: str | None) -> VideoInfo:
 
 def aspect_notes(info: VideoInfo, aspect: str | None) -> list[str]:
     """Return what "auto" has made of an SD frame. info: before `with_aspect`."""
-    if aspect != AUTO_ASPECT or (usual := sd_aspects(info)) is None:
+    if aspect != AUTO_ASPECT or info.is_from_phone or (usual := sd_aspects(info)) is None:
         return []
     size, (standard, wide) = f"{info.width}x{info.height}", usual
     if not info.has_aspect_tag:

@@ -48,9 +48,11 @@ def open_source(
         return with_geometry(animation, [*without_effect(animation.info, options, of_images=True)], options, detected)
     info = probe(path, samples_size=detected is None or detected.samples_size)
     is_still = is_photo(path) and info.container != "apng"
-    if path != PIPE and (is_still or info.container.endswith("_pipe")):  # so FFmpeg calls files of one image
+    if path != PIPE and (is_still or info.container.endswith(("_pipe", "_mpf"))):  # FFmpeg's names for one image
         raise MediaError(f"{path}: is an image, not a video; use osediff-video image")
     notes = [part] if (part := part_advice(path)) else []
+    if info.container == "mjpeg":
+        notes.append(f"raw MJPEG has no frame rate: it is read at {float(info.frame_rate):g} fps")
     if path == PIPE and (options.start_s or 0) > 0:
         raise MediaError("standard input: --start needs a file")
     if path != PIPE and (made := find_made(path)):

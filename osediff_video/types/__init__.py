@@ -66,6 +66,7 @@ class VideoInfo:
     view_aspect: display aspect ratio that Matroska states for one view of stereo 3D; None for other video.
     window: the part of the picture that the user keeps, which `width` and `height` describe; None is all of it.
     has_aspect_tag: the file or the user states the aspect ratio; otherwise pixels are taken as square.
+    is_from_phone: the file's tags say that a phone recorded it.
     usual_aspect: if the first frame has another size than most, the pixel aspect in the bitstream of those.
     first_field: "tff" or "bff" if each coded picture is one field; the other facts are of the woven frames.
     projection: of a 360° video, unless it is cropped.
@@ -104,6 +105,7 @@ class VideoInfo:
     view_aspect: Fraction | None = None
     window: Window | None = None
     has_aspect_tag: bool = False
+    is_from_phone: bool = False
     usual_aspect: Fraction | None = None
     first_field: Literal["tff", "bff"] | None = None
     projection: Projection | None = None

@@ -2,14 +2,12 @@
 
 from dataclasses import dataclass
 from fractions import Fraction
-from pathlib import Path
 
 from image_core.options.arguments import check_arguments
-from osediff_video.media.container import open_container
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.planning.plan import VideoPlan
-from osediff_video.sources.aspect import sd_aspects
+from osediff_video.sources.aspect import has_unknown_aspect, sd_aspects
 from osediff_video.sources.cropping import has_wide_bars
 from osediff_video.types import VideoInfo
 
@@ -24,7 +22,6 @@ TALLEST_SD = 576
 CAPTURE_CODECS = ("dvvideo", "huffyuv", "ffvhuff", "utvideo", "lagarith")
 LOSSLESS_CODECS = (*CAPTURE_CODECS, "ffv1", "magicyuv", "rawvideo", "v210")
 """With these, the frame size of SD tells a capture too: AVI has no flag for interlacing."""
-PHONE_TAGS = ("com.android.", "com.apple.quicktime.model")
 
 
 @dataclass(frozen=True)
@@ -77,7 +74,7 @@ def summarize(plan: VideoPlan) -> Summary:
         codec_name(info.codec) or file_type or "image sequence",
         codec,
         is_above_4k(plan),
-        *fitting_preset(info, plan.path),
+        *fitting_preset(info),
         has_bars(plan),
         likely_aspect(plan),
         encoder.rate if plan.is_retimed else None,
@@ -98,7 +95,7 @@ def has_bars(plan: VideoPlan) -> bool:
 def likely_aspect(plan: VideoPlan) -> str | None:
     """Return the usual aspect ratio of an untagged SD source, upright."""
     info = plan.info
-    if info.has_aspect_tag:
+    if not has_unknown_aspect(info):
         return None
     usual = sd_aspects(probe(plan.path) if info.display_matrix and plan.path.is_file() else info)
     return usual[0] if usual else None
@@ -119,7 +116,7 @@ def codec_name(codec: str) -> str:
     return next((name for part, name in CODEC_NAMES.items() if part in codec), codec)
 
 
-def fitting_preset(info: VideoInfo, path: Path) -> tuple[str | None, str]:
+def fitting_preset(info: VideoInfo) -> tuple[str | None, str]:
     """Return the preset that suits the source, and what the source looks like."""
     height = info.window.height if info.window else info.height
     if height <= TALLEST_SD and info.codec == "mpeg2video":
@@ -127,8 +124,6 @@ def fitting_preset(info: VideoInfo, path: Path) -> tuple[str | None, str]:
     is_flagged = height <= TALLEST_SD and info.interlaced and info.codec in CAPTURE_CODECS
     if is_flagged or (info.codec in LOSSLESS_CODECS and sd_aspects(info)):
         return "vhs", "a tape capture"
-    if "mp4" in info.container and path.is_file():
-        with open_container(path) as container:
-            if any(key.startswith(PHONE_TAGS) for key in container.metadata):
-                return "phone", "a phone video"
+    if info.is_from_phone:
+        return "phone", "a phone video"
     return None, ""

@@ -19,7 +19,7 @@ from osediff_video.options.video import VideoOptions
 from osediff_video.planning.output_format import square_size
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.sources.animation import AnimationSource, is_animation
-from osediff_video.sources.aspect import sd_aspects, with_aspect
+from osediff_video.sources.aspect import has_unknown_aspect, sd_aspects, with_aspect
 from osediff_video.sources.identity import stamp_of
 from osediff_video.sources.open import open_source
 from osediff_video.types import VideoInfo
@@ -75,7 +75,7 @@ def choose_for_video(source: Path, target: Path, asked: Settings, restart: bool 
     suggestions = [*looks, *verdict.advise(settings.video).values()]
 
     steps = ["deinterlace"] if is_interlaced else []
-    if settings.video.aspect == AUTO_ASPECT and (usual := sd_aspects(stored)) and not stored.has_aspect_tag:
+    if settings.video.aspect == AUTO_ASPECT and (usual := sd_aspects(stored)) and has_unknown_aspect(stored):
         steps.insert(0, f"show as {usual[0]}")
         suggestions.append((f"--aspect {usual[1]}", "if people look too thin, it is widescreen"))
     return Choice(settings, KINDS[preset], opened=(opened, notes), steps=tuple(steps), suggestions=tuple(suggestions))
@@ -194,7 +194,7 @@ def choose_size(info: VideoInfo, settings: Settings) -> Settings:
 def choose_preset(info: VideoInfo, verdict: Verdict, is_interlaced: bool) -> str | None:
     if verdict.is_film:
         return "old-film"
-    if preset := fitting_preset(info, info.path)[0]:
+    if preset := fitting_preset(info)[0]:
         return preset
     if is_hd(info):
         return None

@@ -173,3 +173,18 @@ def test_jobs_of_earlier_releases_keep_their_size(tmp_path, monkeypatch):
     assert upscale_video(source, target, PlainResize(), Encoding("ffv1"), video).already_finished
     upscale_video(source, target, PlainResize(), Encoding("ffv1"), video, overwrite=True)
     assert probe(target).display_aspect == Fraction(4, 3)
+
+
+@pytest.mark.parametrize(
+    ("name", "tags", "handler"),
+    [("a.mp4", {"com.android.version": "4.1"}, "a"), ("a.mp4", {}, "VideoHandle"), ("a.3gp", {}, "a")],
+)
+def test_an_untagged_video_of_a_phone_has_square_pixels(tmp_path, name, tags, handler):
+    with av.open(tmp_path / name, "w", options={"movflags": "use_metadata_tags"}) as container:
+        container.metadata.update(tags)
+        stream = container.add_stream("libx264", 30, width=720, height=480, options={"preset": "ultrafast"})
+        stream.metadata["handler_name"] = handler
+        container.mux(stream.encode(av.VideoFrame(720, 480, "yuv420p")) + stream.encode())
+    plan = plan_of(tmp_path / name, tmp_path / "out.mkv", scale=1, video=VideoOptions(aspect="auto"))
+    assert not plan.info.has_aspect_tag and shown(plan) == Fraction(3, 2)
+    assert summarize(plan).preset == "phone" and "aspect" not in str(plan.notes)

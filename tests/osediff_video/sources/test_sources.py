@@ -1,5 +1,6 @@
 """One contract for everything that provides frames: videos, folders, animations, arrays, two sources side by side."""
 
+import io
 import itertools
 from fractions import Fraction
 
@@ -164,3 +165,20 @@ def test_what_cannot_be_read_is_a_typed_error_of_one_line(build, tmp_path):
         list(build(tmp_path).frames())
     assert "\n" not in str(caught.value) and len(str(caught.value)) > 20
     assert isinstance(caught.value, MediaError)
+
+
+@pytest.mark.parametrize("kind", ["JPEG", "MPO"])
+def test_a_raw_mjpeg_stream_gives_all_its_frames(tmp_path, kind):
+    frames = [Image.new("RGB", (64, 48), (20 * number,) * 3) for number in range(10)]
+    with (tmp_path / "a.mjpeg").open("wb") as file:
+        for first, second in itertools.batched(frames, 2, strict=True):
+            pair = io.BytesIO()
+            if kind == "MPO":
+                first.save(pair, kind, save_all=True, append_images=[second])
+            else:
+                first.save(pair, kind, comment="a")
+                second.save(pair, kind, comment="a")
+            file.write(pair.getvalue())
+    source, notes = open_source(tmp_path / "a.mjpeg", VideoOptions())
+    assert [round(frame.image.mean() / 20) for frame in source.frames()] == list(range(10))
+    assert "25 fps" in str(notes)
