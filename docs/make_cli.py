@@ -14,8 +14,8 @@ INTRODUCTION = (
     "`--help` shows the common ones with examples, and `--help-all` all. Options that a command shares with "
     "[`upscale`](#osediff-video-upscale) are described only there."
 )
-OMITTED = (f"{OTHER}:", "Options:", "Commands:", "Examples:")
-"""Parts of the help that the page leaves out: `--help` itself, and what other sections and pages show."""
+OMITTED = (f"{OTHER}:", "Examples:")
+"""Parts of the help that the page leaves out: `--help` itself, and examples, which the other pages have."""
 
 Groups = dict[str, list[tuple[str, str]]]
 """The help of options, as names and text, under each heading."""
@@ -33,7 +33,9 @@ def reference() -> str:
 
 
 def section(command: click.Command, here: click.Context, described: Groups) -> list[str]:
-    """Return the heading and help of one command, and those of its subcommands. described: options to only name."""
+    """Return the heading and help of one command, or those of its subcommands. described: options to only name."""
+    if isinstance(command, click.Group):
+        return subcommand_sections(command, here, described)
     records = {record for group in described.values() for record in group}
     own = copy.copy(command)
     own.params = [parameter for parameter in command.params if parameter.get_help_record(here) not in records]
@@ -42,11 +44,15 @@ def section(command: click.Command, here: click.Context, described: Groups) -> l
     lines = [f"## {here.command_path}", "", "```text", "\n\n".join(paragraphs), "```", ""]
     if shared := list_shared(group_options(here), described):
         lines += ["Options as for [`upscale`](#osediff-video-upscale):", "", *shared, ""]
-    if isinstance(command, click.Group):
-        for name in command.list_commands(here):
-            inner = command.get_command(here, name)
-            assert inner is not None
-            lines += section(inner, context(inner, name, here), described)
+    return lines
+
+
+def subcommand_sections(group: click.Group, here: click.Context, described: Groups) -> list[str]:
+    lines = []
+    for name in group.list_commands(here):
+        command = group.get_command(here, name)
+        assert command is not None
+        lines += section(command, context(command, name, here), described)
     return lines
 
 
