@@ -12,6 +12,8 @@ from av.packet import Packet
 from av.video.stream import VideoStream
 
 from image_core.storage.reading import open_input
+from osediff_video.files.suffixes import PIPE
+from osediff_video.media.demuxing.stdin import standard_input
 
 MOST_HEADER_BYTES = 256
 """Between the payloads of two Matroska blocks lie the headers of a block, a group and a cluster."""
@@ -56,13 +58,16 @@ class Holes:
 
     def is_padding(self, position: int) -> bool:
         """Return whether skipped bytes may only keep the bit rate of an MPEG stream constant; those are not zeros."""
-        if "mpeg" not in self.container_format:
-            return False
+        return "mpeg" in self.container_format and self.read(position, 4096) != bytes(4096)
+
+    def read(self, start: int, count: int) -> bytes:
+        """Return a part of the file; of a pipe, what is still remembered."""
+        start = max(0, start)
         if not self.path.is_file():
-            return True
+            return bytes(standard_input().past[start : start + count]) if self.path == PIPE else b""
         with open_input(self.path) as file:
-            file.seek(position)
-            return any(file.read(4096))
+            file.seek(start)
+            return file.read(count)
 
     def see_video(self, packet: Packet, leap_s: float) -> None:
         """Note a packet of the video. leap_s: the gap before it that was closed as a jump of the clock."""

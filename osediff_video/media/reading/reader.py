@@ -283,7 +283,7 @@ class VideoSource:
         All streams are read, to see whether the file ends where it promises.
         """
         timeline = Timeline(container.format.name)
-        end = FileEnd(container, stream, sought)
+        end = FileEnd(holes, sought)
         finer = max(1, round(ticks(stream) / self.info.time_base))
         try:
             for packet in readable_packets(container, list_tracks(container)):
@@ -300,13 +300,13 @@ class VideoSource:
                         self.faults.joined.append(round(timeline.jumps[-1].at_s / self.info.time_base))
                     if packet.is_corrupt:
                         self.note_corrupt(packet.dts if packet.pts is None else packet.pts)
-                    end.see_video(packet)
+                    end.see(packet, is_video=True)
                     yield packet
                 else:
                     if get_stream(packet).type == "audio":
                         timeline.hear(packet)
-                    end.see_other(packet)
-            shortfall = end.shortfall(bool(self.jumps), holes.end_byte, holes.ends_damaged)
+                    end.see(packet, is_video=False)
+            shortfall = end.shortfall(container.size, Fraction(container.duration or 0, av.time_base), bool(self.jumps))
         except UnreadableError as error:
             shortfall = Shortfall(str(error))
         # where recordings were joined, the counters of a transport stream break too

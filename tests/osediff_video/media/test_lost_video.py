@@ -20,7 +20,8 @@ from osediff_video.types import Faults
 from osediff_video.workflow.cluster.assemble import assemble_job
 from tests.osediff_video.job.test_coverage import skipping
 from tests.osediff_video.job.test_job import stopped_copy
-from tests.support.media_files import copy, sample_image, write_video
+from tests.support.media_files import copy, read, sample_image, write_video
+from tests.support.muxers import ffmpeg
 from tests.support.plain_resize import PlainResize
 from tests.support.split_jobs import make_range, plan_job
 
@@ -140,6 +141,50 @@ def test_a_damaged_animation_has_lost_an_unknown_amount(tmp_path, suffix):
     assert not read_faults(path)[0] and not read_faults(path, data + b"\n")[0]
     assert read_faults(path, data[: len(data) // 2])[0].is_serious
     assert read_faults(path, damage(data, suffix, "zeroed"))[0].is_serious
+
+
+TRAILERS = {"zeros": bytes(1001), "many zeros": bytes(300_001), "text": b"<p>Hello, world!</p>" * 99}
+
+
+@pytest.mark.parametrize("trailer", TRAILERS)
+@pytest.mark.parametrize("suffix", CODECS)
+def test_bytes_after_a_whole_video_are_no_loss(encode, tmp_path, suffix, trailer):
+    faults, count = read_faults(tmp_path / f"in{suffix}", encode(suffix, range(20)) + TRAILERS[trailer])
+    assert count == 20 and not faults.is_partial
+
+
+@pytest.mark.parametrize("trailer", TRAILERS)
+@pytest.mark.parametrize("suffix", [".gif", ".apng"])
+def test_bytes_after_a_whole_animation_are_no_loss(tmp_path, suffix, trailer):
+    path = tmp_path / f"in{suffix}"
+    first, *others = map(Image.fromarray, NOISE)
+    first.save(path, save_all=True, append_images=others, duration=100)
+    assert read_faults(path, path.read_bytes() + TRAILERS[trailer]) == (Faults(), len(NOISE))
+
+
+def test_a_transport_stream_that_stops_within_its_last_audio_packet_has_lost_no_video(tmp_path):
+    path = write_video(tmp_path / "in.ts", [512 * n for n in range(10)], sound_from=Fraction(0))
+    assert read_faults(path, path.read_bytes()[:-100]) == (Faults(), 10)
+
+
+def test_a_video_that_ends_before_its_audio_has_lost_nothing(tmp_path):
+    ffmpeg(tmp_path, "-f lavfi -i testsrc2=s=64x48:d=1 -f lavfi -i sine=d=3 -c:v wmv2 -c:a wmav2 in.wmv")
+    assert read_faults(tmp_path / "in.wmv") == (Faults(), 25)
+
+
+@pytest.mark.parametrize("audio", ["", "-f lavfi -i sine=d=3"])
+def test_the_duration_tag_of_a_longer_file_is_ignored(tmp_path, audio):
+    ffmpeg(tmp_path, f"-f lavfi -i testsrc2=s=64x48:d=1 {audio} -metadata:s:v DURATION-eng=00:00:09.000 in.mkv")
+    assert read_faults(tmp_path / "in.mkv") == (Faults(), 25)
+    assert read(tmp_path / "in.mkv")[-1].duration == 40
+
+
+@pytest.mark.parametrize("audio", ["", "-f lavfi -i sine=d=4"])
+def test_a_final_still_keeps_its_length(tmp_path, audio):
+    ffmpeg(tmp_path, f"-f lavfi -i testsrc2=s=64x48:d=1 {audio} -bf 0 even.mp4")
+    ffmpeg(tmp_path, "-i even.mp4 -c copy -bsf:v setts=duration=if(eq(N\\,24)\\,DURATION*76\\,DURATION) in.mkv")
+    last = read(tmp_path / "in.mkv")[-1]
+    assert not read_faults(tmp_path / "in.mkv")[0] and last.pts + last.duration == pytest.approx(4000, abs=30)
 
 
 @pytest.mark.parametrize("suffix", [".mkv", ".ts"])
