@@ -17,6 +17,17 @@ INTRODUCTION = (
 OMITTED = (f"{OTHER}:", "Examples:")
 """Parts of the help that the page leaves out: `--help` itself, and examples, which the other pages have."""
 
+MANUAL_PAGES = {
+    "restore": "restore.md",
+    "gui": "page.md",
+    "compare": "compare.md",
+    "plan": "farm.md#other-schedulers",
+    "assemble": "farm.md#other-schedulers",
+    "finetune": "finetuning.md",
+    "train": "training.md",
+}
+"""These commands get only the first paragraph of their description, since a page has the rest."""
+
 Groups = dict[str, list[tuple[str, str]]]
 """The help of options, as names and text, under each heading."""
 
@@ -39,9 +50,14 @@ def section(command: click.Command, here: click.Context, described: Groups) -> l
     records = {record for group in described.values() for record in group}
     own = copy.copy(command)
     own.params = [parameter for parameter in command.params if parameter.get_help_record(here) not in records]
+    page = MANUAL_PAGES.get(command.name or "")
+    if page and command.help:
+        own.help = command.help.partition("\n\n")[0]
     text = full_help(context(own, here.info_name or "", here.parent))
     paragraphs = [paragraph for paragraph in text.split("\n\n") if not paragraph.startswith(OMITTED)]
     lines = [f"## {here.command_path}", "", "```text", "\n\n".join(paragraphs), "```", ""]
+    if page:
+        lines += [f"See [the manual]({page}).", ""]
     if shared := list_shared(group_options(here), described):
         lines += ["Options as for [`upscale`](#osediff-video-upscale):", "", *shared, ""]
     return lines
