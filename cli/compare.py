@@ -11,7 +11,7 @@ from cli.help import OUTPUT, command, option
 from cli.jobs.sources import in_folder
 from cli.printing import say, write
 from cli.video_options import encoding, overwrite_option, verbose_option, writing_options
-from osediff_video.files.privacy import is_private
+from osediff_video.files.privacy import find_guards
 from osediff_video.options.specs import LAYOUTS, Layout
 from osediff_video.planning.order import Order
 from osediff_video.workflow.batch.task import Task
@@ -44,7 +44,7 @@ def compare(first: Path, second: Path, output: Path | None, layout: Layout, over
     images = is_image(second) and second.is_file()
     usual = second.with_name(f"{first.stem}_vs_{second.stem}{'.png' if images else '.mp4'}")
     target = in_folder(output, usual)
-    is_closed = output is None and (is_private(first, target) or is_private(second, target))
+    guards = [] if output else [*find_guards(first, target), *find_guards(second, target)]
 
     from osediff_video.files.target import check_image_target, check_target
 
@@ -56,7 +56,7 @@ def compare(first: Path, second: Path, output: Path | None, layout: Layout, over
         for source in (first, second):
             check_image_target(source, target, overwrite)
         both = compose(read_image(first).flattened, read_image(second).flattened, layout)
-        for note in place_image(target, ImageFile(both), overwrite, is_closed):
+        for note in place_image(target, ImageFile(both), overwrite, guards):
             say(f"note: {note}")
         write(target)
         return
@@ -72,6 +72,6 @@ def compare(first: Path, second: Path, output: Path | None, layout: Layout, over
     printer = VideoPrinter(second)
     order = Order(second, target, 1.0, how, WITHOUT_ANALYSIS, overwrite=overwrite)
     plan = plan_opened(open_comparison(first, second, layout), order, sources=(first, second))
-    plan = replace(plan, is_private=is_closed)
+    plan = replace(plan, is_private=bool(guards), copies_companions=False)
     progress = partial(printer.show_progress, Task(second, target))
     printer.print_result(require_verified(run_plan(plan, Lanczos(), progress)))

@@ -19,6 +19,7 @@ from cli.model_options import build_upscaler, image_options
 from cli.printing import say
 from cli.units import clock
 from cli.video_options import encoding, job_options, overwrite_option, video_options
+from image_core.storage.parts import name_part
 from osediff_video.files.privacy import is_private
 from osediff_video.files.suffixes import is_photo, split_pattern
 from osediff_video.files.target import create_folder
@@ -94,13 +95,14 @@ def preview(
     def show_plan(plan: "VideoPlan", model: "Upscaler") -> None:
         printer.print_headline(replace(describe_plan(task, plan), model=model.name))
 
-    with tempfile.TemporaryDirectory(dir=split_pattern(target)[0].absolute().parent, prefix=".preview.") as folder:
+    part = name_part(split_pattern(target)[0].absolute())
+    with tempfile.TemporaryDirectory(dir=part.parent, prefix=part.name) as folder:
         file = Path(folder) / "sample.mkv"
         sample = make_sample(source, file, upscaler, how, options, at_s, Fraction(seconds), progress, show_plan)
         printer.end()
         order = Order(file, target, 1.0, how, WITHOUT_ANALYSIS, overwrite=overwrite, restart=True)
         plan = plan_opened(open_comparison(source, file, "side", sample.part), order, sources=(source,))
-        plan = replace(plan, is_private=output is None and is_private(source, target))
+        plan = replace(plan, is_private=output is None and is_private(source, target), copies_companions=False)
         result = run_side_job("writing the comparison", plan)
     for note in result.notes[len(plan.notes) :]:
         printer.print_note(note)

@@ -143,7 +143,7 @@ library_options = together([
     option(
         LIBRARY, "--name", "naming", type=click.Choice(["size", "media-server"]), default="size", show_default=True,
         help="Name of a result: Film_x4.mkv, or as a version that media servers group with its source: "
-        "Film - 1080p.mkv, with its subtitles.",
+        "Film - 1080p.mkv.",
     ),
 ])  # fmt: skip
 

@@ -108,15 +108,18 @@ def test_another_recording_of_the_same_name_replaces_no_partial_result(make, tar
 def test_a_job_that_is_killed_at_any_rename_ends_with_the_next_run(name, make, target, tmp_path, monkeypatch):
     if name == "workers":
         pytest.skip("a killed driver leaves its local cluster running")
+    SOURCE.with_suffix(".en.srt").write_text("subtitles")
+    subtitles = target.with_suffix(".en.srt")
     environment = os.environ | {"PYTHONPATH": str(Path(__file__).parents[1])}
     subprocess.run([sys.executable, "-m", "tests.support.front_ends", name], cwd=tmp_path, env=environment, check=True)
     folders = list(tmp_path.glob("[0-9]*"))
     assert len(folders) > 6
     for folder in folders:
         monkeypatch.chdir(folder)
-        assert not target.exists() or len(read_times(target)) == FRAMES
+        assert not target.exists() or (len(read_times(target)) == FRAMES and subtitles.exists())
         assert make(), folder.name
-        assert len(read_times(target)) == FRAMES and list_output() == {target.name}, folder.name
+        assert len(read_times(target)) == FRAMES and list_output() == {target.name, subtitles.name}, folder.name
+        assert not list(Path().rglob(".osediff-*")), folder.name
 
 
 def test_an_output_that_fails_verification_gets_no_final_name_and_keeps_its_segments(make, target, monkeypatch):
@@ -127,6 +130,13 @@ def test_an_output_that_fails_verification_gets_no_final_name_and_keeps_its_segm
     monkeypatch.setattr(Job, "add", None)  # no segment is computed again
     assert make()
     assert list_output() == {target.name}
+
+
+def test_companions_follow_a_new_and_a_finished_result(make, target):
+    for ending in (".en.srt", ".ger.mka"):
+        SOURCE.with_suffix(ending).write_text(ending)
+        assert make()
+        assert target.with_suffix(ending).read_text() == ending
 
 
 def test_a_foreign_file_stays_or_moves_aside(name, make, target):

@@ -56,8 +56,8 @@ def test_every_file_that_is_made_beside_a_private_source_is_private(source_mode)
     upscale("Family/a.mp4", model="none", scale=2)
     upscale_image("Family/b.png", model="none", scale=2)
     made = set(Path("Family").iterdir()) - before
-    assert len(made) == 9
-    assert {mode(path) for path in made} == {0o644 if source_mode == 0o640 else 0o600}
+    assert len(made) == 11
+    assert {mode(path) for path in made} == {0o640 if source_mode == 0o640 else 0o600}
 
 
 def test_unfinished_work_and_an_assembled_result_are_private():
@@ -136,3 +136,49 @@ def test_the_report_keeps_the_pictures_of_renamed_results_only():
     Path("out/renamed.png").unlink()
     restore("Family", "out", model="none")
     assert len([path for path in Path("out/.report").iterdir() if path.suffix in (".jpg", ".png")]) == 2 * 4
+
+
+@pytest.mark.parametrize("folder_mode", [0o770, 0o750])
+def test_a_folder_for_a_group_gives_results_for_that_group(folder_mode):
+    group = 4321 if os.geteuid() == 0 else max(os.getgroups(), default=os.getegid())
+    os.chown("Family", -1, group)
+    Path("Family").chmod(folder_mode)
+    restore("Family", model="none")
+    for name, expected in {"": 0o750, "a.mp4": 0o640, "a.srt": 0o640, "b.png": 0o640}.items():
+        assert (mode(f"Family_restored/{name}"), Path("Family_restored", name).stat().st_gid) == (expected, group)
+
+
+@pytest.mark.parametrize("is_edited", [False, True])
+def test_what_replaces_a_file_is_no_more_open(is_edited):
+    def make(*flags):
+        run("upscale", "Family/a.mp4", "-o", "out.mp4", *PLAIN, *flags)
+        run("upscale", "Family/a.mp4", "-o", "frames/%d.png", *PLAIN, *flags)
+        run("image", "Family/b.png", "-o", "out.png", *PLAIN, *flags)
+
+    make()
+    modes = {"out.mp4": 0o640, "out.srt": 0o600, "out.png": 0o600, "frames": 0o700}
+    for name, value in modes.items():
+        Path(name).chmod(value)
+        if is_edited and Path(name).is_file():
+            Path(name).write_bytes(b"edited")
+    Path("Family/a.srt").write_text("changed")
+    make("--overwrite")
+    assert {name: mode(name) for name in modes} == modes and Path("out.srt").read_text() == "changed"
+
+
+def test_the_copy_of_a_private_companion_is_private():
+    Path("Family/a.srt").chmod(0o600)
+    run("upscale", "Family/a.mp4", "-o", "out.mp4", *PLAIN)
+    assert (mode("out.mp4"), mode("out.srt")) == (0o644, 0o600)
+
+
+@pytest.mark.parametrize("has_result", [True, False])
+def test_the_report_shows_no_name_in_a_private_folder(has_result):
+    restore("Family", model="none")
+    Path("Family/Closed").mkdir(0o700)
+    Path("Family/Closed/diagnosis.png").write_bytes(Path("Family/b.png").read_bytes() + b"." if has_result else b"none")
+    restore("Family", model="none")
+    naming = [
+        path for path in Path("Family_restored").rglob("*.*") if path.is_file() and b"diagnosis" in path.read_bytes()
+    ]
+    assert naming and {mode(path) for path in naming} == {0o600}

@@ -13,7 +13,16 @@ from click.testing import CliRunner
 from PIL import Image
 
 from cli.main import cli
-from osediff_video import OutputError, Stage, VideoOptions, find_sources, restore, upscale, upscale_image
+from osediff_video import (
+    OutputError,
+    Stage,
+    VideoOptions,
+    find_sources,
+    restore,
+    unfinished_frames,
+    upscale,
+    upscale_image,
+)
 from osediff_video.migrations.results import recover_faults
 from osediff_video.planning import room
 from osediff_video.sources import identity
@@ -204,21 +213,16 @@ def test_a_subtitle_that_could_not_be_copied_fails_the_file_until_it_is(monkeypa
     text = "1\n00:00:00,000 --> 00:00:01,000\nHello\n"
     SOURCE.with_suffix(".en.srt").write_text(text)
 
-    write_bytes = Path.write_bytes
-
-    def write_half(path, data):
-        if data != text.encode():
-            return write_bytes(path, data)
-        write_bytes(path, data[:10])
+    def write_half(_, path):
+        path.write_text(text[:10])
         raise OSError(28, "No space left on device")
 
     with monkeypatch.context() as patch:
-        patch.setattr(Path, "write_bytes", write_half)
+        patch.setattr(shutil, "copyfile", write_half)
         assert restore("Family", "out", model="none", settings={"scale": 1.0}).items[0].state == "failed"
-    assert not list(Path("out").glob("*.srt"))
-    made = Path("out/a.mp4").stat().st_ino
+    assert not list(Path("out").glob("*.srt")) and unfinished_frames("out/a.mp4")
     assert by_restore()
-    assert Path("out/a.en.srt").read_text() == text and Path("out/a.mp4").stat().st_ino == made
+    assert Path("out/a.en.srt").read_text() == text
 
 
 def test_the_output_folder_names_no_folder_above_the_one_that_was_named(tmp_path):

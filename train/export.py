@@ -126,7 +126,7 @@ def _sd21_bundle(recipe: Recipe, weights: OfficialWeights, out: Path, card: dict
     """Export through the importer, so that what it checks is checked; then record in the bundle where it comes from."""
     if out.exists():
         raise OutputError(f"{out}: exists already; remove it or choose another name for the bundle")
-    with staging_folder(out.parent) as folder:
+    with staging_folder(out) as folder:
         pickle = folder / f"{recipe.name}.pkl"
         write_official(weights, pickle, card)
         imported = import_official(Path(recipe.sd21.base), pickle, folder / "bundle", merge=False)

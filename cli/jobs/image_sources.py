@@ -5,6 +5,7 @@ from pathlib import Path
 
 import click
 
+from cli.jobs.sources import without_companions
 from cli.jobs.wildcards import matching
 from cli.printing import say
 from osediff_video.files.suffixes import IMAGES
@@ -25,7 +26,7 @@ def expand(sources: tuple[str, ...], output: Path | None) -> list[tuple[Path, Pa
             found = list(walk(path, output, enters_discs=True))
             # the job of a file that cannot be read says why, and fails
             matches = [one.path for one in found if one.kind in ("image", "failed") or is_gif(one)]
-            note = left_out({one.path for one in found if not one.reason}.difference(matches))
+            note = left_out(without_companions({one.path for one in found if not one.reason} - {*matches}, matches))
             if matches and note:
                 say(f"note: {path}: {len(matches)} to make; left out: {note}")
         elif path.exists() or not glob.has_magic(source):

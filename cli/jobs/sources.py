@@ -2,7 +2,7 @@
 
 import os
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 import click
@@ -23,7 +23,7 @@ from osediff_video.files.suffixes import (
     is_photo,
     split_pattern,
 )
-from osediff_video.files.target import create_folder, default_target, find_first_page, result_name
+from osediff_video.files.target import create_folder, default_target, find_result_stem, result_name
 from osediff_video.options.video import VideoOptions
 from osediff_video.sources.kinds import kind_of, left_out, list_visible, without_litter
 from osediff_video.sources.names import resolved_label
@@ -100,10 +100,11 @@ def apply_container(source: Path, target: Path, output: Path | None, container: 
 def without_results(pairs: list[tuple[Path, Path]]) -> list[tuple[Path, Path]]:
     """Return the pairs but for sources that are results of others, which *.mp4 and folders hold on the second day."""
     makers = {target.absolute(): source for source, target in pairs}
+    stems = {target.with_suffix("") for target in makers if target.name}
 
     def is_result(source: Path) -> bool:
         # one that would be written over itself is refused later, by its name
-        return makers.get(find_first_page(source.absolute()), source) != source
+        return makers.get(source.absolute(), source) != source or find_result_stem(source.absolute()) in stems
 
     kept = [(source, target) for source, target in pairs if not is_result(source)]
     if left := [source.name for source, _ in pairs if is_result(source)]:
@@ -216,7 +217,7 @@ def sources_below(folder: Path, root: Path) -> list[Path]:
         say(f"note: left out: {disc}: {disc_advice(disc)}")
     if discs and not found:
         refuse_disc(discs[-1])
-    note = left_out(others)
+    note = left_out(without_companions(others, found))
     if not (found or failed):
         raise click.UsageError(f"{folder}: holds neither images nor videos{note and f', but {note}'}")
     if note:
@@ -224,6 +225,13 @@ def sources_below(folder: Path, root: Path) -> list[Path]:
     if any(map(is_photo, others)):
         say(f"hint: {FOR_PHOTOS}")
     return sorted(found) + failed
+
+
+def without_companions(paths: Iterable[Path], sources: list[Path]) -> set[Path]:
+    """Return the files that follow none of the sources."""
+    from osediff_video.job.companions.finding import find_companions
+
+    return set(paths).difference(*(find_companions(source, source) for source in sources))
 
 
 def video_target(

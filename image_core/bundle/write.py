@@ -31,7 +31,7 @@ def new_bundle(path: Path) -> Iterator[Path]:
     if path.exists() or path.is_symlink():
         raise OutputError(f"{path}: exists already; remove it or choose another name for the bundle")
     try:
-        with staging_folder(path.parent) as part:
+        with staging_folder(path) as part:
             yield part
             inherit_permissions(part)  # safetensors writes private files, and linked ones come from elsewhere
             part.rename(path)

@@ -3,14 +3,15 @@
 import errno
 import hashlib
 import os
-import secrets
 import shutil
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from image_core.errors import CheckpointError
+from image_core.storage.parts import name_part, remove_leftovers
+from image_core.storage.permissions import restrict
 
 NOT_THE_FILE = {
     b"version https://git-lfs": "a Git LFS pointer; fetch the file that it stands for (git lfs pull)",
@@ -25,25 +26,31 @@ NO_FOLDER_SYNC = (*NO_SYNC, errno.EBADF, errno.EACCES, errno.EPERM)
 
 
 @contextmanager
-def replacing(path: Path, part: Path | None = None) -> Iterator[Path]:
+def replacing(path: Path, guards: Sequence[Path] = ()) -> Iterator[Path]:
     """Yield a new empty file beside `path` to write into, which takes the name `path` when the block ends well.
 
     It is on the disk before it takes the name, and gone when the block raises; what stood at `path` then stays. Its
     name cannot be guessed and it is created exclusively, so that a link planted in a shared folder is never followed;
-    a link at `path` itself is replaced, not written through. An existing file's permissions are kept. The suffix is
-    that of `path`, for writers that go by it. part: another new name on the same disk. Raises OSError.
+    a link at `path` itself is replaced, not written through. An existing file's permissions are kept.
+    guards: as in `restrict`. Raises OSError.
     """
-    part = part or path.with_name(f".osediff-{secrets.token_hex(8)}{path.suffix}")
+    part = name_part(path)
     os.close(os.open(part, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o666))
     try:
+        restrict(part, [path, *guards])
         yield part
         flush_to_disk(part)  # first: it opens the file for writing, which the kept permissions may forbid
         if path.is_file() and not path.is_symlink():
             with suppress(OSError):  # many shares have no permissions
                 part.chmod(path.stat().st_mode & 0o777)
+        restrict(part, [path, *guards])
         part.replace(path)
+    except FileNotFoundError:
+        if part.exists() or not path.exists():  # else another writer was quicker, and took it for a leftover
+            raise
     finally:
         part.unlink(missing_ok=True)
+    remove_leftovers(path)
 
 
 def flush_descriptor(descriptor: int) -> None:
@@ -85,9 +92,9 @@ def sync_folder(folder: Path) -> None:
             raise
 
 
-def write_whole(path: Path, text: str) -> None:
+def write_whole(path: Path, text: str, guards: Sequence[Path] = ()) -> None:
     """Replace a small file of text (UTF-8) atomically, on the disk when this returns. Raises OSError."""
-    with replacing(path) as part:
+    with replacing(path, guards) as part:
         part.write_text(text, encoding="utf-8")
 
 

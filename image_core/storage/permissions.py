@@ -1,18 +1,19 @@
-"""Give a result the permissions of any new file in its folder.
+"""Give a result the permissions of any new file in its folder, or fewer.
 
 A file gets them where it is created, and keeps them when it is moved or linked. On Windows, a folder of mode 0700,
 such as a `TemporaryDirectory`, gives all files in it an ACL for their owner alone. So no result may be written there.
 """
 
 import os
-import secrets
 import shutil
 import stat
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
+
+from image_core.storage.parts import name_part, remove_leftovers
 
 IS_WINDOWS = os.name == "nt"
 NO_WINDOW = getattr(subprocess, "CREATE_NO_WINDOW", 0)
@@ -24,15 +25,38 @@ def create_folder(folder: Path, *, private: bool) -> None:
     folder.mkdir(mode=0o700 if private and not IS_WINDOWS else 0o777, exist_ok=True)
 
 
+def restrict(path: Path, guards: Sequence[Path]) -> None:
+    """Take from group and others what any of the guards denies them. Windows and many shares have no such modes.
+
+    guards: files or folders; missing ones deny nothing. The path gets the group of those that only a group may read.
+    """
+    statuses = [guard.stat() for guard in guards if os.path.exists(guard)]  # noqa: PTH110 - never raises
+    if sys.platform == "win32" or not statuses:
+        return
+    groups = {status.st_gid for status in statuses if not status.st_mode & stat.S_IROTH}
+    with suppress(OSError):
+        if len(groups) == 1:
+            os.chown(path, -1, *groups)
+    with suppress(OSError):
+        before = path.stat()
+        mode = before.st_mode if groups <= {before.st_gid} else before.st_mode & ~stat.S_IRWXG
+        for status in statuses:
+            may_enter = (status.st_mode & 0o044) >> 2  # a folder, for those who may read a file
+            mode &= status.st_mode | may_enter | ~0o077
+        if mode != before.st_mode:
+            path.chmod(stat.S_IMODE(mode))
+
+
 @contextmanager
-def staging_folder(parent: Path) -> Iterator[Path]:
-    """Yield a new hidden folder for results that will be moved out of it. It is removed at the end. Raises OSError."""
-    folder = parent / f".osediff-{secrets.token_hex(8)}"
+def staging_folder(target: Path) -> Iterator[Path]:
+    """Yield a new hidden folder beside a target, which will be moved out of it. It is then removed. Raises OSError."""
+    folder = name_part(target)
     folder.mkdir()
     try:
         yield folder
     finally:
         shutil.rmtree(folder, ignore_errors=True)
+    remove_leftovers(target)
 
 
 def inherit_permissions(folder: Path) -> None:
@@ -40,7 +64,7 @@ def inherit_permissions(folder: Path) -> None:
     if IS_WINDOWS:
         reset_windows_acl(folder)
         return
-    with staging_folder(folder.parent) as new_folder:
+    with staging_folder(folder) as new_folder:
         new_file = new_folder / "file"
         new_file.touch()
         for path in (folder, *folder.rglob("*")):

@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -11,9 +12,9 @@ from image_core.storage.reading import read_input
 SEAL = "seal"
 
 
-def write_sealed(path: Path, values: dict[str, Any]) -> None:
+def write_sealed(path: Path, values: dict[str, Any], guards: Sequence[Path] = ()) -> None:
     """Write `values`, in JSON's types, with their hash; whole or not at all, durably. Raises OSError."""
-    write_whole(path, json.dumps(values | {SEAL: seal_of(values)}, indent=1))
+    write_whole(path, json.dumps(values | {SEAL: seal_of(values)}, indent=1), guards)
 
 
 def read_sealed(path: Path) -> dict[str, Any] | None:

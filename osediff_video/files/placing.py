@@ -1,17 +1,15 @@
 """Let a finished result take the name of its target. `osediff_video.files.target` says what may be replaced."""
 
 import os
-import secrets
 import shutil
-import zlib
 from collections.abc import Collection
 from contextlib import suppress
-from functools import lru_cache
 from pathlib import Path
 
 from image_core.errors import OutputError
 from image_core.storage.files import sync_folder
-from osediff_video.files.target import IN_USE, check_replaceable, list_content, list_ours
+from image_core.storage.parts import name_part
+from osediff_video.files.target import IN_USE, check_replaceable
 
 
 def put_in_place(
@@ -25,7 +23,7 @@ def put_in_place(
     check_replaceable(target, overwrite, names, kept)
     try:
         if part.is_dir():
-            _place_folder(part, target, names, kept)
+            _place_folder(part, target)
         elif overwrite:
             part.replace(target)
         else:
@@ -38,28 +36,6 @@ def put_in_place(
         if isinstance(error, PermissionError) and os.name == "nt" and target.exists():
             raise OutputError(f"{target}: {IN_USE}") from error
         raise OutputError(f"{target}: cannot be put in place ({error})") from error
-
-
-def name_part(target: Path) -> Path:
-    """Return a new hidden name under which to write a file, and by which `remove_leftovers` finds it."""
-    return target.with_name(_prefix_parts(target) + secrets.token_hex(4))
-
-
-def remove_leftovers(target: Path) -> None:
-    """Remove the parts of a target that a killed process has left."""
-    with suppress(OSError):
-        for name in _list_hidden(target.absolute().parent):
-            if name.startswith(_prefix_parts(target)):
-                target.with_name(name).unlink(missing_ok=True)
-
-
-def _prefix_parts(target: Path) -> str:
-    return f".osediff-{zlib.crc32(os.fsencode(target.name)):08x}"
-
-
-@lru_cache(8)  # they are older than this process, so a folder of thousands of images is listed once
-def _list_hidden(folder: Path) -> list[str]:
-    return [path.name for path in folder.glob(".osediff-*")]
 
 
 def _place_new_file(part: Path, target: Path) -> None:
@@ -80,25 +56,21 @@ def _place_new_file(part: Path, target: Path) -> None:
             part.unlink()
 
 
-def _place_folder(part: Path, target: Path, names: str | None, kept: Collection[str]) -> None:
+def _place_folder(part: Path, target: Path) -> None:
     """Give the folder `part` the name `target`; a folder of our frames there is moved aside first and then removed.
 
     Raises FileExistsError, OSError.
     """
     sync_folder(part)
-    aside: Path | None = None
-    if target.exists():  # checked to hold nothing but our frames
-        aside = target.with_name(f".{target.name}.{secrets.token_hex(4)}.old")
-        target.rename(aside)
+    aside = name_part(target)
     try:
+        if target.exists():  # checked to hold nothing but our frames
+            target.rename(aside)
         _rename_folder(part, target)
-    except OSError:
-        if aside is not None and not target.exists():
+    finally:
+        if aside.exists() and not target.exists():
             aside.rename(target)
-        raise
-    if aside is not None:
-        with suppress(OSError):  # the result is in place
-            _remove_frames(aside, names, kept)
+    shutil.rmtree(aside, ignore_errors=True)
 
 
 def _rename_folder(part: Path, target: Path) -> None:
@@ -111,11 +83,3 @@ def _rename_folder(part: Path, target: Path) -> None:
     except OSError:
         target.rename(part)
         raise
-
-
-def _remove_frames(folder: Path, names: str | None, kept: Collection[str]) -> None:
-    """Remove a folder of our frames; what somebody put there meanwhile stays. Raises OSError."""
-    for path in list_ours(folder, names, kept):
-        path.unlink()
-    if not list_content(folder):
-        shutil.rmtree(folder)

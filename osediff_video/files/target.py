@@ -7,14 +7,16 @@ there already, also when it appeared while the work was done.
 
 import os
 import re
+import unicodedata
 import zlib
 from collections.abc import Callable, Collection, Sequence
 from itertools import count
 from pathlib import Path
 
 from image_core.errors import ImageError, MediaError, OutputError
+from image_core.storage.permissions import restrict
 from osediff_video.files.disc_images import refuse_disc
-from osediff_video.files.privacy import is_private
+from osediff_video.files.privacy import find_guards
 from osediff_video.files.suffixes import (
     CONTAINERS,
     FRAME_NAMES,
@@ -208,13 +210,15 @@ def find_existing(folder: Path) -> Path:
 def create_folder(folder: Path, mirrored: Path | None = None) -> None:
     """Create a folder for results unless it exists. Raises OutputError.
 
-    mirrored: the folder of their sources. Each new folder is private if its counterpart is.
+    mirrored: the folder of their sources. Each new folder is as private as its counterpart.
     """
     if mirrored and not folder.parent.exists():
         create_folder(folder.parent, mirrored.parent)
     try:
-        is_closed = mirrored is not None and not folder.exists() and is_private(mirrored, folder)
-        folder.mkdir(0o700 if is_closed else 0o777, parents=True, exist_ok=True)
+        is_new = not folder.exists()
+        folder.mkdir(parents=True, exist_ok=True)
+        if mirrored and is_new:
+            restrict(folder, find_guards(mirrored, folder))
     except OSError as error:
         raise OutputError(f"{folder}: cannot be created ({error.strerror}); choose another output") from error
 
@@ -238,6 +242,11 @@ def shorten_name(target: Path, mark: str = "") -> Path:
         whole = os.fsencode(stem)
         stem = f"{whole[:SHORTENED_BYTES].decode(errors='ignore')}~{zlib.crc32(whole):08x}"
     return target.with_name(stem + mark + suffix)
+
+
+def fold_name(path: Path | str) -> str:
+    """Return what is equal for names that are one file on macOS or Windows."""
+    return unicodedata.normalize("NFC", str(path)).lower()
 
 
 def add_number(target: Path, is_taken: Callable[[Path], bool], pattern: str = " ({})") -> Path:
@@ -273,9 +282,10 @@ def name_page(target: Path, number: int) -> Path:
     return target.with_stem(f"{target.stem}.page{number}")
 
 
-def find_first_page(path: Path) -> Path:
-    """Return the result that a file from `name_page` belongs to; any other path as it is."""
-    return path.with_name(re.sub(r"(?<=.)\.page\d+(?=\.\w+$)", "", path.name)) if path.name else path
+def find_result_stem(path: Path) -> Path | None:
+    """Return the result, without its suffix, of a further page, an animation or a motion photo's video."""
+    found = re.fullmatch(r"(.+)\.(?:page\d+|animation|motion)\.\w+", path.name)
+    return path.with_name(found[1]) if found else None
 
 
 def name_edited(target: Path) -> Path:

@@ -16,8 +16,10 @@ from numpy.typing import NDArray
 from image_core.errors import ImageError, OutputError, ReadError
 from image_core.images import get_white, resize_bicubic, to_eight_bit
 from image_core.storage.files import flush_to_disk
+from image_core.storage.parts import name_part
+from image_core.storage.permissions import restrict
 from image_core.storage.reading import retry_read
-from osediff_video.files.placing import name_part, put_in_place
+from osediff_video.files.placing import put_in_place
 from osediff_video.files.suffixes import RAW_IMAGES, is_video
 from osediff_video.images import profiles
 from osediff_video.images.conversion import (
@@ -250,15 +252,16 @@ def write_image(path: Path, image: ImageFile, *, overwrite: bool = False) -> Non
 
 @contextmanager
 def writing_beside(
-    path: Path, image: ImageFile, is_private: bool = False, pages: Iterable[ImageFile] | None = None
+    path: Path, image: ImageFile, guards: Sequence[Path] = (), pages: Iterable[ImageFile] | None = None
 ) -> Iterator[Path]:
     """Yield a hidden file with an image for `path`, which is removed unless it is renamed. Raises OutputError.
 
-    pages: the further ones of a TIFF.
+    guards: as in `restrict`; what it will replace is one too. pages: the further ones of a TIFF.
     """
     part = name_part(path)
     try:
-        with open(part, "xb", opener=partial(os.open, mode=0o600 if is_private else 0o666)) as file:
+        with part.open("xb") as file:
+            restrict(part, [path, *guards])
             file.write(encode_image(image, path.suffix))
             file.flush()
             os.fsync(file.fileno())  # for frames on macOS, one `sync_folder` then flushes the drive's cache

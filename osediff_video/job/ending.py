@@ -8,24 +8,28 @@ from pathlib import Path
 from typing import Literal
 
 from image_core.errors import MediaError, OseDiffError, OutputError
-from osediff_video.files.placing import put_in_place, remove_leftovers
-from osediff_video.files.suffixes import is_photo, job_folder
+from image_core.storage.parts import remove_leftovers
+from osediff_video.files.placing import put_in_place
+from osediff_video.files.suffixes import is_photo, job_folder, split_pattern
 from osediff_video.files.target import IN_USE, TargetExistsError, check_replaceable, list_content, name_edited
 from osediff_video.images.image_file import ImageFile, writing_beside
+from osediff_video.job.companions.placing import Companions, add_missing
 from osediff_video.job.content import describe_result
 from osediff_video.job.folder import discard_unfinished
 from osediff_video.job.record import MANIFEST, read_record
 from osediff_video.job.result_record import ResultRecord
-from osediff_video.job.result_store import find_record, list_records, may_be_made_here, store_for_user, store_in_output
+from osediff_video.job.result_store import find_record, list_records, store_for_user, store_in_output
 from osediff_video.media.file_tags import find_made
+from osediff_video.planning.order import Order
 from osediff_video.sources.frame_headers import read_header
 from osediff_video.sources.identity import files_of, stamp_of
 
-Origin = Literal["empty", "result", "edited", "foreign"]
+Origin = Literal["empty", "result", "edited", "unproven", "foreign"]
 
 KEPT = {
     "result": "the earlier result, which may hold other video,",
     "edited": "the edited result",
+    "unproven": "the earlier result, which may have been edited,",
     "foreign": "the earlier file, which is no known result,",
 }
 
@@ -37,15 +41,12 @@ def recognise(target: Path, exact: bool = True) -> Origin:
     """Return what stands at a target. exact: as in `Content.matches`. Raises MediaError or OSError."""
     if not (list_content(target) if target.is_dir() else target.stat().st_size):
         return "empty"
-    if find_record(target, exact=exact):
-        return "result"
+    if record := find_record(target, exact=exact):
+        return "result" if record.result.sha256 else "unproven"
     with suppress(MediaError):  # a folder without frames
         if any(list_records(target)):
             return "edited"
-    if not has_provenance_tag(target):
-        return "foreign"
-    # editors keep the tag, and a result that was made here would have been found by its content
-    return "edited" if may_be_made_here(target) else "result"
+    return "unproven" if has_provenance_tag(target) else "foreign"  # editors keep the tag
 
 
 def has_provenance_tag(path: Path) -> bool:
@@ -75,9 +76,9 @@ def copy_date(source: Path, part: Path) -> list[str]:
     return []
 
 
-def place_image(target: Path, image: ImageFile, overwrite: bool, is_private: bool) -> list[str]:
+def place_image(target: Path, image: ImageFile, overwrite: bool, guards: Sequence[Path]) -> list[str]:
     """Do as `place_result` for an image that never counts as finished, such as a comparison. Raises OutputError."""
-    with writing_beside(target, image, is_private) as part:
+    with writing_beside(target, image, guards) as part:
         return place_result(part, target, ResultRecord(), overwrite=overwrite)
 
 
@@ -91,42 +92,48 @@ def place_result(
     complete: CompleteRecord | None = None,
     names: str | None = None,
     kept_names: Collection[str] = (),
+    companions: Companions | None = None,
 ) -> list[str]:
-    """Record a result and rename it to `target`. Return a note on a file that was moved aside.
+    """Record a result and rename it to `target`. Return notes on its companions and on what was moved aside.
 
-    The record comes first, so that no kill leaves a result without one. names, kept_names: as in `check_target`.
-    Raises OSError, MediaError or OutputError; `part` then stays.
+    The record and the companions come first, so that no kill leaves a result without them.
+    names, kept_names: as in `check_target`. Raises OSError, MediaError or OutputError; `part` then stays.
     """
+    companions = companions or Companions(target)
     record = replace(record, result=describe_result(part))
-    moved = make_way(target, record) if overwrite and target.exists() and not target.is_symlink() else []
+    kept = name_edited(target)
+    is_replacing = overwrite and target.exists() and not target.is_symlink()
+    added = make_way(target, record, kept) if is_replacing else []
     check_replaceable(target, overwrite, names, kept_names)
+    added += companions.make_way(kept, is_replacing)
+    record = replace(record, companions=companions.list_hashes())
     if complete:
-        record = complete(record, part, [*notes, *moved])
+        record = complete(record, part, [*notes, *added])
     if record.restored:
-        store_in_output(record, target)
+        store_in_output(record, target, part)
     store_for_user(record, target, part)
+    companions.write(part)
     put_in_place(part, target, overwrite, names, kept_names)
     remove_leftovers(target)
-    return moved
+    return added
 
 
-def make_way(target: Path, new: ResultRecord) -> list[str]:
-    """Move a file aside unless a new result may replace it. Raises OSError, MediaError or OutputError."""
+def make_way(target: Path, new: ResultRecord, kept: Path) -> list[str]:
+    """Rename a file to `kept` unless a new result may replace it. Raises OSError, MediaError or OutputError."""
     origin = recognise(target)
     if origin == "empty":
         return []
-    if origin == "result":
-        old = find_record(target) or ResultRecord()
+    if origin != "edited" and (old := find_record(target)):
         has_same_source = bool(new.source.size) and old.source.sha256 == new.source.sha256  # a pipe has no size
         if new.faults.is_serious and not (old.faults.is_serious or has_same_source):
             raise OutputError(
                 f"{target}: is a whole result, and is not replaced by that of a damaged source ({new.faults}); repair "
                 "the source, or move that file away"
             )
-        if has_same_source or not may_hold_more(old, new):
+        if origin == "result" and (has_same_source or not may_hold_more(old, new)):
             return []
     try:
-        kept = target.rename(name_edited(target))
+        target.rename(kept)
     except OSError as error:
         if isinstance(error, PermissionError) and os.name == "nt":
             raise OutputError(f"{target}: {IN_USE}") from error
@@ -153,10 +160,12 @@ def is_finished(
     return verdict == "finished"
 
 
-def confirm_result(record: ResultRecord, sources: Sequence[Path], target: Path) -> None:
-    """Store the new dates of a finished result and its source, and remove what a kill has left of its job."""
+def confirm_result(record: ResultRecord, order: Order) -> None:
+    """Give a finished result the companions that it lacks, store new dates, and remove what a kill has left."""
+    sources = [order.source]
+    target = split_pattern(order.target)[0]
     with suppress(OSError, OseDiffError):  # the result counts without, as on a read-only disk
-        confirmed = record
+        confirmed = add_missing(record, order.source, target, order.options) if order.copies_companions else record
         if (stamp := stamp_of(sources)) != record.source.stamp:
             confirmed = replace(confirmed, source=replace(record.source.with_date_of(sources), stamp=stamp))
         if record.result.sha256 and record.result.modified_ns != target.stat().st_mtime_ns:

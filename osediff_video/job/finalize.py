@@ -10,11 +10,12 @@ from typing import NamedTuple
 from image_core.errors import OutputError
 from image_core.reporting.activity import announce, doing
 from image_core.storage.files import flush_to_disk, sync_folder
+from image_core.storage.permissions import restrict
 from image_core.storage.reading import RETRIED
-from osediff_video.files.privacy import make_private
 from osediff_video.files.suffixes import PIPE
 from osediff_video.files.target import create_folder
 from osediff_video.images.record import describe
+from osediff_video.job.companions.placing import Companions
 from osediff_video.job.content import describe_source
 from osediff_video.job.coverage import Gap, add_gaps, collect_faults, describe_gaps, find_gaps, read_source_times
 from osediff_video.job.ending import CompleteRecord, copy_date, place_result
@@ -40,8 +41,8 @@ from osediff_video.media.writing.headers import decoding_differences
 from osediff_video.media.writing.losses import holds_captions
 from osediff_video.media.writing.reencode import PassProgress
 from osediff_video.media.writing.segment import Segment
-from osediff_video.media.writing.side_files import SideFile, extract_captions, extract_streams, place_side_files
-from osediff_video.planning.plan import VideoPlan
+from osediff_video.media.writing.side_files import extract_captions, extract_streams
+from osediff_video.planning.plan import VideoPlan, list_guards
 from osediff_video.sources.comparison import Comparison
 from osediff_video.sources.identity import files_of
 from osediff_video.sources.sampling import find_sampling
@@ -105,14 +106,14 @@ def finish_job(plan: VideoPlan, job: Job, progress: PassProgress, complete: Comp
         check = report_gaps(check, count(segments), plan, gaps)
     notes += copy_date(plan.path, part) if plan.options.keep_date else []
     notes += describe_retries(plan)
-    side_files = extract_content(plan, streams, cut, jumps, job.folder / SIDE_FOLDER)
+    companions = gather_companions(plan, streams, cut, jumps, part)
     job.check_sources()
     if check is not None and not check.ok:
         return Ending(part, check, notes, faults)
-    if plan.is_private:
-        make_private(part)
-    notes += place_side_files(side_files, plan.path, plan.target, plan.is_private)
-    notes += rename_to_target(plan, part, job, faults, notes, complete)
+    guards = list_guards(plan)
+    for path in (part, *part.glob("*")):
+        restrict(path, guards)
+    notes += rename_to_target(plan, part, job, faults, notes, complete, companions)
     try:
         job.remove()
     except OutputError as error:  # the result is in place
@@ -144,19 +145,23 @@ def describe_revisions(plan: VideoPlan, streams: list[StreamPlan]) -> list[str]:
     return list(map(str, revised))
 
 
-def extract_content(
-    plan: VideoPlan, streams: list[StreamPlan], cut: Cut, jumps: tuple[Jump, ...], folder: Path
-) -> list[SideFile]:
-    """Write what the result cannot hold to files in a folder of the job. Raises OutputError or MediaError."""
-    has_captions = CAPTIONS in plan.info.extras and not holds_captions(plan.encoder.codec, plan.suffix)
-    if not (has_captions or any(stream.action == "extract" for stream in streams)):
-        return []
-    announce("writing what the result cannot hold")
+def gather_companions(
+    plan: VideoPlan, streams: list[StreamPlan], cut: Cut, jumps: tuple[Jump, ...], part: Path
+) -> Companions:
+    """Return the source's companions, and what the result cannot hold. Raises OutputError or MediaError."""
+    folder = part.with_name(SIDE_FOLDER)
     create_folder(folder)
-    files = extract_streams(plan.path, streams, cut, jumps, folder)
-    if has_captions and isinstance(plan.source, VideoSource):
-        files += extract_captions(plan.source, cut, folder)
-    return files
+    companions = Companions(plan.target, plan.path)
+    with doing("writing what goes beside the result"):
+        if plan.copies_companions:
+            companions.follow(part, cut.since(plan.info.zero_s), folder, plan.options.strict)
+        files = extract_streams(plan.path, streams, cut, jumps, folder)
+        has_captions = CAPTIONS in plan.info.extras and not holds_captions(plan.encoder.codec, plan.suffix)
+        if has_captions and isinstance(plan.source, VideoSource):
+            files += extract_captions(plan.source, cut, folder)
+    for file in files:
+        companions.add(file.path, file.ending, file.content)
+    return companions
 
 
 def cut_of(plan: VideoPlan, segments: list[Segment]) -> Cut:
@@ -272,7 +277,13 @@ def combing_notes(plan: VideoPlan) -> list[str]:
 
 
 def rename_to_target(
-    plan: VideoPlan, part: Path, job: Job, faults: Faults, notes: list[str], complete: CompleteRecord | None
+    plan: VideoPlan,
+    part: Path,
+    job: Job,
+    faults: Faults,
+    notes: list[str],
+    complete: CompleteRecord | None,
+    companions: Companions,
 ) -> list[str]:
     """Do as `place_result` with the record of a job. Raises OutputError or MediaError; the work stays."""
     kept = f"the work is kept in {part.parent}"
@@ -296,6 +307,7 @@ def rename_to_target(
             complete=complete,
             names=plan.encoder.frames,
             kept_names=plan.kept_names,
+            companions=companions,
         )
     except OutputError as error:
         raise OutputError(f"{error}; {kept}") from error

@@ -70,7 +70,7 @@ class Job:
 
     sources: everything the result is made from. manifest: with what; None takes that of the job.
     indices: of the segments to make here, in a job that was planned before; other processes may make others.
-    mixed: what computes may differ from what the job began with. is_private: a new folder is for its owner alone.
+    mixed: what computes may differ from what the job began with. guards: of a new folder, as in `restrict`.
     first_pass: what was found by reading the source once; None where nobody planned the job.
     segments: what was finished before, whole as it was written; only those of `indices`. Everything else
     is of an interrupted segment and is made again. Without a manifest nothing counts as finished.
@@ -86,11 +86,11 @@ class Job:
         restart: bool = False,
         indices: range | None = None,
         mixed: bool = False,
-        is_private: bool = False,
+        guards: Sequence[Path] = (),
     ) -> None:
         self.folder, self.sources = job_folder(target), sources
         self.indices, self.restart, self.mixed = indices, restart, mixed
-        self.is_private = is_private
+        self.guards = guards
         self.lock: Hold = WholeJob(self.folder) if indices is None else RangeOfJob(self.folder, indices)
         self.segments: list[Segment] = []
         self.first_pass: FirstPass | None = None
@@ -107,7 +107,7 @@ class Job:
         if self._is_of_others and not (self.folder / MANIFEST).is_file():
             raise self._unplanned()
         try:
-            claim_folder(self.folder, self.is_private)
+            claim_folder(self.folder, self.guards)
             self.lock.acquire()
         except OSError as error:
             raise OutputError(f"{self.folder}: the folder for unfinished work cannot be created ({error})") from error

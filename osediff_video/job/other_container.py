@@ -11,7 +11,7 @@ from osediff_video.job.locks import WholeJob
 from osediff_video.job.manifest import Manifest
 from osediff_video.job.record import MANIFEST, Record, read_record
 from osediff_video.planning.order import Split
-from osediff_video.planning.plan import VideoPlan
+from osediff_video.planning.plan import VideoPlan, list_guards
 from osediff_video.sources.identity import is_unchanged
 
 
@@ -45,7 +45,7 @@ def open_job(plan: VideoPlan, manifest: Manifest) -> Job:
     restart = plan.restart or plan.path == PIPE  # which is read only once
     if segments is not None:  # other processes may be working on the other segments
         return Job(plan.target, plan.sources, manifest, indices=segments, mixed=mixed)
-    job = Job(plan.target, plan.sources, manifest, restart=restart, mixed=mixed, is_private=plan.is_private)
+    job = Job(plan.target, plan.sources, manifest, restart=restart, mixed=mixed, guards=list_guards(plan))
     if not restart and (other := take_over(plan.target, plan.sources, manifest, upgraded=plan.split is None)):
         job.notes.append(f"resuming with the frames that were made for {other.name}")
     return job

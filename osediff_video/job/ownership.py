@@ -5,10 +5,11 @@ import re
 import shutil
 import stat
 import tempfile
+from collections.abc import Sequence
 from pathlib import Path
 
 from image_core.errors import OutputError
-from image_core.storage.permissions import create_folder, reset_windows_acl
+from image_core.storage.permissions import create_folder, reset_windows_acl, restrict
 from osediff_video.files.system_files import is_litter
 
 OUR_NAME = re.compile(
@@ -18,14 +19,14 @@ OUR_NAME = re.compile(
 """Names of everything that a job writes."""
 
 
-def claim_folder(folder: Path, is_private: bool = False) -> None:
+def claim_folder(folder: Path, guards: Sequence[Path] = ()) -> None:
     """Create a job's folder, or check the existing one. Raises OSError.
 
     Raises OutputError for a link, another user's folder, or one that holds a user's files.
     """
     is_new = not os.path.lexists(folder)
     if is_new:
-        create_job_folder(folder, is_private)
+        create_job_folder(folder, guards)
     where = f"{folder}: is needed for unfinished work, but"
     if folder.is_symlink():
         raise OutputError(f"{where} is a link; remove it or choose another output")
@@ -43,12 +44,13 @@ def claim_folder(folder: Path, is_private: bool = False) -> None:
         reset_windows_acl(folder)  # it may be private, which the result would inherit
 
 
-def create_job_folder(folder: Path, is_private: bool) -> None:
-    """Create it private for a private result, and below a sticky folder such as /tmp, where nobody can replace it.
+def create_job_folder(folder: Path, guards: Sequence[Path]) -> None:
+    """Create it as private as its guards, and wholly below a sticky folder such as /tmp, where nobody can replace it.
 
     The result is written in it, and shares can derive a file's permissions from the mode of its folder.
     """
-    create_folder(folder, private=is_private or bool(folder.parent.stat().st_mode & stat.S_ISVTX))
+    create_folder(folder, private=bool(folder.parent.stat().st_mode & stat.S_ISVTX))
+    restrict(folder, guards)
     if not os.access(folder, os.W_OK):  # the share gave it to another owner, and we write through the group
         folder.rmdir()
         folder.mkdir(exist_ok=True)

@@ -51,6 +51,7 @@ class ResultRecord:
     has_unknown_settings: they cannot be compared, so the result counts with any.
     has_user_code: a user's own stage or model made it.
     faults: the damage of its source.
+    companions: the SHA-256 of each file that was written beside it, by name.
     """
 
     source: Content = field(default_factory=Content)
@@ -62,6 +63,7 @@ class ResultRecord:
     frames: int = 0
     faults: Faults = field(default_factory=Faults)
     restored: Restored | None = None
+    companions: dict[str, str] = field(default_factory=dict)
 
     @property
     def notes(self) -> tuple[str, ...]:

@@ -23,16 +23,17 @@ import platformdirs
 
 from image_core.errors import MediaError
 from image_core.storage.sealed import read_sealed, write_sealed
+from osediff_video.files.privacy import find_guards
 from osediff_video.job.content import Content, sample_content
 from osediff_video.job.result_record import ResultRecord, parse_record
-from osediff_video.migrations.results import has_user_records, migrate_restore_record, migrate_user_records
+from osediff_video.migrations.results import migrate_restore_record, migrate_user_records
 from osediff_video.sources.identity import files_of
 
 REPORT_FOLDER = ".report"  # hidden, so that a TV's slide show leaves it out
 RECORD = "record.json"
 ATTRIBUTE = "user.osediff.finished"
 MOST_IN_BUCKET = 1000
-"""The state folder has 256 buckets, and three files for each result."""
+"""The state folder has 256 buckets, and two files for each result."""
 
 
 def locate_state() -> Path:
@@ -52,16 +53,6 @@ def locate_by_content(content: Content) -> Path:
     return locate_user_record(f"{content.size} {content.sample}")
 
 
-def locate_name_mark(target: Path) -> Path:
-    """Return an empty file that exists if a result of this name was made here, in whatever folder."""
-    return locate_user_record(f"name {target.name}").with_suffix("")
-
-
-def may_be_made_here(target: Path) -> bool:
-    """Return whether this machine may have made a result of this name."""
-    return locate_name_mark(target).exists() or has_user_records(locate_state())
-
-
 def locate_part(output: Path, target: Path, part: str) -> Path:
     """Return the path of a result's `RECORD`, or of a picture of the report, in an output folder of `restore`."""
     key = hashlib.sha256(os.fsencode(target.relative_to(output).as_posix())).hexdigest()[:16]
@@ -78,25 +69,25 @@ def store_for_user(record: ResultRecord, target: Path, written: Path) -> None:
         by_path = make_room(locate_by_path(target))
         write_sealed(by_path, values)
         shutil.copyfile(by_path, make_room(locate_by_content(record.result)))  # the seal shows if it is cut off
-        make_room(locate_name_mark(target)).touch()
 
 
 def make_room(file: Path) -> Path:
     """Create the bucket of a file, or remove its oldest file if it is full. Raises OSError."""
-    file.parent.mkdir(parents=True, exist_ok=True)
+    file.parent.mkdir(0o700, parents=True, exist_ok=True)  # records hold names
     if len(os.listdir(file.parent)) >= MOST_IN_BUCKET:  # noqa: PTH208 - much faster
         min(file.parent.iterdir(), key=os.path.getmtime).unlink(missing_ok=True)
     return file
 
 
-def store_in_output(record: ResultRecord, target: Path) -> None:
-    """Store a record of `restore` in the output folder. Raises OSError."""
+def store_in_output(record: ResultRecord, target: Path, part: Path | None = None) -> None:
+    """Store a record of `restore` in the output folder, as private as the result or its part. Raises OSError."""
     assert record.restored is not None
     output = target.parents[len(Path(record.restored.target).parts) - 1]
     (output / REPORT_FOLDER).mkdir(exist_ok=True)
     if sys.platform == "win32":  # where a dot hides nothing
         ctypes.windll.kernel32.SetFileAttributesW(str(output / REPORT_FOLDER), stat.FILE_ATTRIBUTE_HIDDEN)
-    write_sealed(locate_part(output, target, RECORD), asdict(record))
+    file = locate_part(output, target, RECORD)
+    write_sealed(file, asdict(record), find_guards(part or target, file))
 
 
 def read_restore_record(file: Path) -> ResultRecord | None:
@@ -122,14 +113,15 @@ def parse_records(stored: Iterable[dict[str, Any] | None]) -> Iterator[ResultRec
 
 
 def list_records(target: Path) -> Iterator[ResultRecord]:
-    """Yield the records that a file may have, the likeliest first. It may have been edited or replaced since.
+    """Yield the records that a file may have, the likeliest first. It may have been edited, replaced or removed since.
 
     Raises MediaError or OSError.
     """
     attached = read_attribute(target)
     yield from parse_records([read_sealed(locate_by_path(target)), attached])
-    yield from parse_records([read_sealed(locate_by_content(sample_content(files_of([target]))))])
-    yield from parse_records(migrate_user_records(target, locate_state(), attached))
+    if target.exists():
+        yield from parse_records([read_sealed(locate_by_content(sample_content(files_of([target]))))])
+        yield from parse_records(migrate_user_records(target, locate_state(), attached))
     target = target.absolute()
     yield from filter(None, (read_restore_record(locate_part(folder, target, RECORD)) for folder in target.parents))
 

@@ -24,8 +24,18 @@ class Cut:
         return self.start_s is not None or self.end_s is not None
 
     @property
+    def changes_times(self) -> bool:
+        return self.is_part or self.slowdown != 1
+
+    @property
     def shift_s(self) -> Fraction:
         return self.zero_s if self.start_s is None else self.start_s
+
+    def since(self, origin_s: Fraction) -> Cut:
+        """Return the same part on a clock that begins at `origin_s`, as that of a file beside the source does."""
+        start_s = None if self.start_s is None else self.start_s - origin_s
+        end_s = None if self.end_s is None else self.end_s - origin_s
+        return Cut(start_s, end_s, slowdown=self.slowdown)
 
     def shift(self, time_base: Fraction) -> int:
         """Return what is subtracted from every time, in units of `time_base`."""

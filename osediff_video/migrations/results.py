@@ -21,11 +21,6 @@ DAMAGED = "the source is damaged: "
 """How `restore` began the note that was its only record of damage."""
 
 
-def has_user_records(state: Path) -> bool:
-    """Return whether an earlier release has made results here, whose names it did not record."""
-    return (state / "finished").is_dir() or (state / "images").is_dir()
-
-
 def migrate_user_records(target: Path, state: Path, attached: dict[str, Any]) -> Iterator[dict[str, Any]]:
     """Yield the records that a file may have. attached: its extended attribute. Raises MediaError or OSError."""
     if is_photo(target):

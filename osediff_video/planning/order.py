@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from osediff_video.files.privacy import is_owner_only, is_private
+from osediff_video.files.privacy import is_private
 from osediff_video.files.suffixes import split_pattern
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
@@ -38,6 +38,7 @@ class Order:
     detected: what its unfinished job began with; None is to detect it.
     split: None is the whole job.
     keeps_private: the user has named no place, so the result of a private source is private.
+    copies_companions: the subtitles and other files beside the source follow it.
     """
 
     source: Path
@@ -51,9 +52,9 @@ class Order:
     detected: Detected | None = None
     split: Split | None = None
     keeps_private: bool = False
+    copies_companions: bool = True
 
     @property
     def has_private_result(self) -> bool:
-        """Return whether the result is for its owner alone. One that replaces a private result of its source is too."""
-        place = split_pattern(self.target)[0]
-        return (self.keeps_private or is_owner_only(place)) and is_private(self.source, place)
+        """Return whether the result is closed to those who cannot read the source."""
+        return self.keeps_private and is_private(self.source, split_pattern(self.target)[0])

@@ -11,6 +11,7 @@ from image_core.errors import OutputError
 from image_core.images import factor_between
 from image_core.options.upscale import list_latent_flags
 from image_core.reporting.activity import doing
+from osediff_video.files.privacy import find_guards
 from osediff_video.files.suffixes import CONTAINERS, HOLD_ROTATION, PIPE, ending
 from osediff_video.files.target import check_target
 from osediff_video.media.demuxing.programme import find_programme
@@ -64,7 +65,8 @@ class VideoPlan:
     recording: what a camcorder's stream says about when and where it was made.
     kept_names: with `--keep-names`, the name of the result of each frame in the source's folder.
     scale, split: as they were asked for.
-    is_private: the result and the unfinished work are for their owner alone.
+    is_private: the result and the unfinished work are closed to those who cannot read the source.
+    copies_companions: the subtitles and other files beside the source follow it.
     """
 
     source: Source
@@ -87,6 +89,7 @@ class VideoPlan:
     scale: float = 1
     split: Split | None = None
     is_private: bool = False
+    copies_companions: bool = True
 
     @property
     def info(self) -> VideoInfo:
@@ -281,7 +284,14 @@ def plan_opened(
         scale=order.scale,
         split=order.split,
         is_private=order.has_private_result,
+        copies_companions=order.copies_companions,
     )
+
+
+def list_guards(plan: VideoPlan) -> list[Path]:
+    """Return what limits the access to a job's work and result: what it replaces, and private sources."""
+    closed = [plan.target, *plan.sources] if plan.is_private else [plan.target]
+    return [plan.target, *(guard for path in closed for guard in find_guards(path, plan.target))]
 
 
 def is_video(path: Path, opened: Source) -> bool:

@@ -2,8 +2,10 @@
 
 import hashlib
 import json
+import tempfile
 from collections.abc import Callable
 from dataclasses import replace
+from pathlib import Path
 from typing import NamedTuple, cast
 
 from image_core.bundle import read_bundle
@@ -18,6 +20,7 @@ from osediff_video.files.target import check_image_target
 from osediff_video.images.image_file import ImageFile, read_image, read_pages
 from osediff_video.images.metadata import TIFF
 from osediff_video.images.restore import check_nothing_is_lost, check_size_fits
+from osediff_video.job.companions.placing import Companions
 from osediff_video.job.content import describe_source
 from osediff_video.job.ending import CompleteRecord, confirm_result, is_finished
 from osediff_video.job.result_record import ResultRecord
@@ -65,24 +68,26 @@ def run_image(
     check_size_fits(target, size)
     model = load_model(source_size, size)
     if earlier and is_image_finished(earlier, order, model, as_published):
-        confirm_result(earlier, [source], target)
+        confirm_result(earlier, order)
         return ImageResult(earlier.notes)
 
     announce("upscaling")
     settings = hash_settings(order, model, as_published)
     record = ResultRecord(content, source.name, settings=settings, has_user_code=has_user_code(order, model))
-    work = ImageJob(replace(order, overwrite=overwrite), model, as_published, record)
-    result = work.upscale(file)
-    pages = map(work.upscale, read_pages(source, file.pages)) if file.pages else None
-    if pages is not None and target.suffix.lower() not in TIFF:
-        work.write_pages(pages)
-        pages = None
-    if file.metadata.attached.video and not result.metadata.attached.data:
-        work.write_motion(file.metadata.attached.video)
-    if file.is_animated:
-        work.write_animation()
-    announce("writing the result")
-    work.write(target, result, overwrite, pages, complete)
+    companions = Companions(target, source)
+    with tempfile.TemporaryDirectory() as scratch:
+        work = ImageJob(replace(order, overwrite=overwrite), model, as_published, record, companions, Path(scratch))
+        result = work.upscale(file)
+        pages = map(work.upscale, read_pages(source, file.pages)) if file.pages else None
+        if pages is not None and target.suffix.lower() not in TIFF:
+            work.write_pages(pages)
+            pages = None
+        if file.metadata.attached.video and not result.metadata.attached.data:
+            work.write_motion(file.metadata.attached.video)
+        if file.is_animated:
+            work.write_animation()
+        announce("writing the result")
+        work.write(target, result, overwrite, pages, complete)
     return ImageResult(tuple(dict.fromkeys(work.notes)), file, result.image)
 
 

@@ -1,6 +1,5 @@
 """Upscale the pages of an image file, and write them with whatever else the result's format cannot hold."""
 
-import tempfile
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -9,13 +8,15 @@ from image_core.errors import ImageError
 from image_core.options.upscale import AsPublished
 from image_core.upscalers.interface import Upscaler
 from osediff_video.chain import list_image_stages
+from osediff_video.files.privacy import find_guards
 from osediff_video.files.target import name_page
 from osediff_video.images.image_file import ImageFile, writing_beside
 from osediff_video.images.restore import check_nothing_is_lost, restore_file
+from osediff_video.job.companions.placing import Companions
 from osediff_video.job.ending import CompleteRecord, copy_date, place_result
 from osediff_video.job.result_record import ResultRecord
 from osediff_video.job.result_store import is_made_of
-from osediff_video.media.writing.side_files import SideFile, place_side_files
+from osediff_video.media.cut import WHOLE
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
 from osediff_video.planning.output_format import output_size
@@ -25,12 +26,17 @@ from osediff_video.sources.identity import stamp_of
 
 @dataclass
 class ImageJob:
-    """Hold an image in work, and collect the notes on it. The methods raise OseDiffError or OSError."""
+    """Hold an image in work, and collect the notes on it. The methods raise OseDiffError or OSError.
+
+    scratch: a folder for companions that wait for their place.
+    """
 
     order: Order
     model: Upscaler
     as_published: AsPublished | None
     record: ResultRecord
+    companions: Companions
+    scratch: Path
     notes: list[str] = field(default_factory=list)
 
     def upscale(self, page: ImageFile) -> ImageFile:
@@ -55,29 +61,35 @@ class ImageJob:
         complete: CompleteRecord | None = None,
     ) -> None:
         """Write a result with its record. pages: the further ones of a TIFF."""
-        source = self.order.source
-        with writing_beside(target, image, self.order.has_private_result, pages) as part:
-            if stamp_of([source]) != self.record.source.stamp:
-                raise ImageError(f"{source}: changed during the work; run the same command again when it is complete")
-            self.notes += copy_date(source, part) if self.order.options.keep_date else []
+        order = self.order
+        companions = self.companions if target == order.target else None
+        guards = find_guards(order.source, target) if order.keeps_private else ()
+        with writing_beside(target, image, guards, pages) as part:
+            if stamp_of([order.source]) != self.record.source.stamp:
+                raise ImageError(
+                    f"{order.source}: changed during the work; run the same command again when it is complete"
+                )
+            self.notes += copy_date(order.source, part) if order.options.keep_date else []
+            if companions and order.copies_companions:
+                companions.follow(part, WHOLE, self.scratch, order.options.strict)
             notes = list(dict.fromkeys(self.notes))
-            self.notes += place_result(part, target, self.record, overwrite=overwrite, notes=notes, complete=complete)
+            self.notes += place_result(
+                part, target, self.record, overwrite=overwrite, notes=notes, complete=complete, companions=companions
+            )
 
     def write_pages(self, pages: Iterable[ImageFile]) -> None:
         """Write each further page to a file of its own. It replaces that of an interrupted run."""
         for number, page in enumerate(pages, 2):
             target = name_page(self.order.target, number)
             self.write(target, page, self.order.overwrite or is_made_of(target, self.order.source))
+            self.companions.add(target, f".page{number}{target.suffix}")
         first = name_page(self.order.target, 2).name
         self.notes.append(f"its further pages are in files of their own, from {first} on; a .tif holds all")
 
     def write_motion(self, video: bytes) -> None:
         """Write the video of a motion photo as it is."""
-        order = self.order
-        with tempfile.TemporaryDirectory() as folder:
-            file = SideFile(Path(folder, "video"), ".motion.mp4", "its video")
-            file.path.write_bytes(video)
-            self.notes += place_side_files([file], order.source, order.target, order.has_private_result)
+        (self.scratch / "motion").write_bytes(video)
+        self.companions.add(self.scratch / "motion", ".motion.mp4", "its video")
 
     def write_animation(self) -> None:
         """Upscale all frames of an animation as a video."""
@@ -85,6 +97,7 @@ class ImageJob:
         suffix = ".gif" if order.source.suffix.lower() == ".gif" else ".mkv"
         target = order.target.with_name(f"{order.target.stem}.animation{suffix}")
         options = VideoOptions(size=order.options.size, record=order.options.record)
-        video = replace(order, target=target, options=options)
+        video = replace(order, target=target, options=options, copies_companions=False)
         require_verified(run_video(video, lambda _: self.model))
+        self.companions.add(target, f".animation{suffix}")
         self.notes.append(f"this is the first frame of an animation, all of which is in {target.name}")

@@ -95,7 +95,7 @@ def run_video(
     upscaler = choose_job_model(plan, loaded, earlier)
     if earlier is not None:
         if result := find_finished(plan, earlier, build_manifest(plan, upscaler)):
-            confirm_result(earlier, plan.sources, plan.target)
+            confirm_result(earlier, order)
             return result
         plan, _ = plan_run(replace(order, overwrite=True))
         upscaler = choose_job_model(plan, loaded)

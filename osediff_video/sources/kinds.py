@@ -28,7 +28,7 @@ MORE_VIDEOS = (
 SIDECARS = {
     ".txt", ".srt", ".ass", ".ssa", ".sub", ".idx", ".vtt", ".nfo", ".xmp", ".xml", ".json", ".thm", ".aae", ".ini",
     ".db", ".md", ".pdf", ".lrc", ".ifo", ".bup", ".cpi", ".bdm", ".mpl", ".wav", ".mp3", ".m4a", ".aac", ".flac",
-    ".toml", ".csv",
+    ".toml", ".csv", ".mks",
 }  # fmt: skip
 """What lies beside images and videos, whose content need not be looked at."""
 

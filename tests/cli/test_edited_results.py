@@ -108,7 +108,7 @@ def test_an_empty_file_is_replaced(target, make):
 
 
 @pytest.mark.parametrize("words", ["upscale in.mkv -o out.mkv", "image in.png -o out.png"])
-def test_the_provenance_tag_identifies_a_result_of_another_machine_but_no_edited_one(words, state):
+def test_the_provenance_tag_is_no_proof_that_a_file_is_unedited(words, state):
     def make(target):
         invoke(*words.split()[:-1], target, "--model", "fast", "--scale", "2", "--overwrite", code=0)
 
@@ -122,9 +122,9 @@ def test_the_provenance_tag_identifies_a_result_of_another_machine_but_no_edited
 
     shutil.rmtree(state)
     target.unlink()
-    shutil.copyfile(copy, target)  # without the extended attribute
+    target.write_bytes(edited)
     make(target)
-    assert list_kept(target) == []
+    assert list_kept(target) == [edited]
 
 
 @each(NAMED)

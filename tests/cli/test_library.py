@@ -10,7 +10,6 @@ from osediff_video import UpscaleOptions
 from osediff_video.media.probe import probe
 from osediff_video.workflow.batch import hours, library
 from osediff_video.workflow.batch.hours import Hours, parse_hours
-from osediff_video.workflow.batch.sidecars import copy_subtitles
 from osediff_video.workflow.batch.task import Task
 from tests.cli.test_cli import run
 from tests.support.media_files import packets, write_video
@@ -49,7 +48,7 @@ def test_a_folder_is_made_for_the_one_video_that_is_left_of_several(shelf, tmp_p
     films = sorted(shelf.rglob("*.mkv"))
     said = run("upscale", *films, "-o", tmp_path / "out", "--only-below", "120x80", *QUICK)
     assert "summary: 1 done, 1 left out" in said
-    assert [path.name for path in (tmp_path / "out").iterdir()] == ["Small (1999)_x1.mkv"]
+    assert {path.name for path in (tmp_path / "out").iterdir()} == {"Small (1999)_x1.mkv", "Small (1999)_x1.en.srt"}
 
 
 def test_names_of_versions_begin_as_their_folder(shelf):
@@ -139,13 +138,6 @@ def test_other_programs_go_first(monkeypatch):
     monkeypatch.setattr(library.psutil.Process, "ionice", lambda _, kind: changed.append(kind))
     library.stay_behind_others()
     assert len(changed) >= 2 and changed[0][2] == library.NICE
-
-
-def test_subtitles_that_are_there_stay(shelf):
-    film, target = shelf / "Small (1999)" / "Small (1999).mkv", shelf / "Small (1999)" / "Small (1999) - 96p.mkv"
-    target.with_suffix(".en.srt").write_text("corrected by hand")
-    copy_subtitles(film, target)
-    assert target.with_suffix(".en.srt").read_text() == "corrected by hand"
 
 
 @pytest.mark.integration

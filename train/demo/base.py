@@ -32,7 +32,7 @@ def write_base(folder: Path) -> None:
     if folder.exists():
         return
     try:
-        with staging_folder(folder.parent) as scratch, torch.random.fork_rng([]):
+        with staging_folder(folder) as scratch, torch.random.fork_rng([]):
             torch.manual_seed(0)
             staged = scratch / "base"
             _write_text_encoder(staged)

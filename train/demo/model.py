@@ -23,7 +23,7 @@ def export_model(run: Run, folder: Path) -> Path:
     """
     target = folder / MODEL
     check_replaceable(target)
-    with staging_folder(folder) as scratch:
+    with staging_folder(folder / WEIGHTS) as scratch:
         weights = export_run(run.folder, run.recipe, scratch / WEIGHTS)
         bundle = import_official(Path(run.recipe.sd21.base), weights, scratch / "demo", merge=False, prompts=TAGS)
         # AdaIN, the default of sd21, would give the drawings the low contrast of their blurred input

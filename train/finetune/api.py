@@ -242,7 +242,7 @@ class FineTuning:
     def export(self, start: str, recipe: Recipe, steps: int) -> FinetuneResult:
         """Export the best checkpoint and compare it. The bundle takes its name once its card has the verdict."""
         self.activity("exporting the best checkpoint")
-        with staging_folder(self.bundle.parent) as staging:
+        with staging_folder(self.bundle) as staging:
             staged = export_run(self.folder, recipe, staging / self.bundle.name, is_private=True)
             comparison = compare_models(recipe, start, staged, self.folder / COMPARISON, self.activity)
             config = add_verdict(read_bundle(staged).config, comparison)

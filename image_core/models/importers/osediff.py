@@ -161,7 +161,7 @@ def add_tagger(bundle: Bundle, tagger: Path, dape: Path) -> Bundle:
     """
     names = [f"tagger/{name}" for name in TAGGER_FILES]
     try:
-        with staging_folder(bundle.path) as scratch:
+        with staging_folder(bundle.path / "tagger") as scratch:
             staged = scratch / "new"
             with new_bundle(staged) as part:
                 read_ram(tagger, dape).save(part, torch.float16)

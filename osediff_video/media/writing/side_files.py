@@ -1,11 +1,7 @@
 """Write the audio and the subtitles that a result cannot hold to files beside it."""
 
-import filecmp
-import itertools
-import os
 import re
-import shutil
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
@@ -15,9 +11,6 @@ from av.container import OutputContainer
 from av.packet import Packet
 
 from image_core.errors import OutputError
-from image_core.storage.files import replacing
-from osediff_video.files.privacy import make_private
-from osediff_video.files.suffixes import is_media
 from osediff_video.media.container import ffmpeg_name, open_container, reason
 from osediff_video.media.cut import Cut
 from osediff_video.media.reading.reader import VideoSource
@@ -68,6 +61,22 @@ def extract_streams(
         return [split_off(collected, index, extracted[index].name) for index in sorted(filled)]
     except (av.FFmpegError, ValueError, OSError) as error:
         raise OutputError(f"{source}: {extracted[0].name} cannot be written to a file ({reason(error)})") from error
+
+
+def retime_file(path: Path, cut: Cut, folder: Path) -> Path | None:
+    """Write a file of audio or subtitles with the result's times; None if nothing is left. Raises OseDiffError."""
+    collected = folder / "streams.mkv"
+    try:
+        with open_container(path) as container:
+            streams = [stream for stream in container.streams if stream.type in ("audio", "subtitle")]
+            plans = [plan_slowed(plan_stream(one, "matroska", False), "matroska", cut.slowdown) for one in streams]
+        if any(plan.action not in ("copy", "convert") for plan in plans):
+            raise ValueError("Matroska cannot hold it")
+        if not collect_streams(path, plans, replace(cut, start_s=cut.shift_s), (), collected):
+            return None
+        return split_off(collected, 0, "").path if path.suffix.lower() == ".sup" else collected
+    except (av.FFmpegError, ValueError) as error:
+        raise OutputError(f"its times cannot be changed: {reason(error)}") from error
 
 
 def plan_in_matroska(plan: StreamPlan, stream: av.stream.Stream, cut: Cut) -> StreamPlan:
@@ -125,39 +134,3 @@ def open_output(path: Path, muxer: str) -> OutputContainer:
     """Open a file whose bytes follow from its content alone, so that a repeat recognises it."""
     options = {"fflags": "+bitexact"}
     return av.open(ffmpeg_name(path), "w", format=muxer, container_options=options)
-
-
-def place_side_files(files: Sequence[SideFile], source: Path, target: Path, is_private: bool) -> list[str]:
-    """Copy files beside a result, and return a note on each. Raises OutputError."""
-    try:
-        return [f"{file.content} is in {place_side_file(file, source, target, is_private).name}" for file in files]
-    except OSError as error:
-        raise OutputError(
-            f"{target}: what it cannot hold cannot be written beside it either ({error.strerror}); all finished frames "
-            "are kept: make room or choose another container and run again"
-        ) from error
-
-
-def place_side_file(file: SideFile, source: Path, target: Path, is_private: bool) -> Path:
-    """Give a file the first free name, unless an earlier run has written it. Raises OSError."""
-    stem = target.stem if is_media(target) else target.name  # the name of a folder may have dots
-    for ending in number_endings(file.ending):
-        path = target.with_name(stem + ending)
-        if path.is_file() and filecmp.cmp(path, file.path, shallow=False):
-            return path
-        # subtitle files beside the source may be copied to the same name later
-        is_reserved = os.path.lexists(source.with_name(source.stem + ending))
-        if not (is_reserved or os.path.lexists(path)):
-            break
-    with replacing(path) as part:
-        if is_private:
-            make_private(part)
-        shutil.copyfile(file.path, part)
-    return path
-
-
-def number_endings(ending: str) -> Iterator[str]:
-    """Yield ".rus.srt", ".2.rus.srt" and so on. Players expect the language right before the suffix."""
-    yield ending
-    for number in itertools.count(2):
-        yield f".{number}{ending}"

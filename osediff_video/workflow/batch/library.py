@@ -87,7 +87,6 @@ def name_version(task: Task, folder: Path | None, only_below: str | None, is_tak
 
     folder: of the version; None keeps the target. is_taken: whether a name belongs to another source.
     """
-    task = replace(task, copies_subtitles=True)
     with suppress(OseDiffError):  # the job itself tells of it
         info, reason = look(task.source, only_below)
         if reason or info is None or folder is None:

@@ -1,10 +1,10 @@
 """Give each source a result of its own where usual names clash. Imports only the standard library."""
 
-import unicodedata
 from collections import Counter
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
+from osediff_video.files.target import fold_name
 from osediff_video.sources.kinds import kind_of
 
 Pair = tuple[Path, Path]
@@ -14,11 +14,6 @@ Pair = tuple[Path, Path]
 def add_source_suffix(source: Path, target: Path) -> Path:
     """Return the target with the source's suffix in its name: a.avi_x4.mkv, or a.avi.mp4."""
     return target.with_name(target.name.replace(source.stem, source.name, 1))
-
-
-def fold_name(path: Path | str) -> str:
-    """Return what is equal for names that are one file on macOS or Windows."""
-    return unicodedata.normalize("NFC", str(path)).lower()
 
 
 def separate_targets(pairs: Sequence[Pair]) -> list[Pair]:

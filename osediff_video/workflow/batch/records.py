@@ -47,7 +47,7 @@ class Records:
 
     def confirm(self, task: Task, record: ResultRecord) -> None:
         """Do as `confirm_result` for what `find` has returned as finished. Raises OSError."""
-        confirm_result(record, [task.source], task.target)
+        confirm_result(record, task.order)
 
     def complete(self, planned: Outcome, record: ResultRecord, written: Path, notes: Sequence[str]) -> ResultRecord:  # noqa: ARG002
         """Return the record of a new result as it is to be stored; see `CompleteRecord`."""
@@ -56,7 +56,7 @@ class Records:
 
 def will_be_kept(target: Path) -> bool:
     """Return whether `overwrite` will probably move a file aside. Raises MediaError or OSError."""
-    return target.exists() and recognise(target, exact=False) in ("edited", "foreign")
+    return target.exists() and recognise(target, exact=False) not in ("empty", "result")
 
 
 def describe_replacement(earlier: Earlier) -> str:

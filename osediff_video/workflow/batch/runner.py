@@ -25,7 +25,6 @@ from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.on_done import run_on_done
 from osediff_video.workflow.batch.planning import Opened, check_task
 from osediff_video.workflow.batch.records import Records, describe_replacement
-from osediff_video.workflow.batch.sidecars import copy_subtitles
 from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
 from osediff_video.workflow.batch.verdicts import Verdicts
 from osediff_video.workflow.batch.videos import VideoWork, judge_result
@@ -76,7 +75,7 @@ class Runner:
 
     def confirm(self, task: Task) -> Outcome:
         """Do as `check`, and take the steps that a kill may have left undone if the task is finished."""
-        return self.conclude(self._try_check(task, confirms=True))
+        return self._try_check(task, confirms=True)
 
     @check_arguments
     def plan(self, task: Task, *, estimate: bool = True) -> Outcome:
@@ -128,16 +127,10 @@ class Runner:
         return self.conclude(outcome)
 
     def conclude(self, outcome: Outcome) -> Outcome:
-        """Copy the subtitles beside a result, and run `on_done` on a new one. The task fails if either does."""
-        task = outcome.task
-        if outcome.has_result and task.copies_subtitles and not task.is_image and task.target.is_file():
-            try:
-                copy_subtitles(task.source, task.target)
-            except OSError as error:
-                return describe_sidecar_failure(task, error)
+        """Run `on_done` on a new result. The task fails if that does."""
         if self.on_done and outcome.state == MADE_NOW:
             try:
-                run_on_done(self.on_done, task.target)
+                run_on_done(self.on_done, outcome.task.target)
             except OutputError as error:
                 return replace(outcome, state="failed", reason=str(error), error=error)
         return outcome
@@ -258,11 +251,6 @@ def try_each(tasks: Iterable[Task], work: Callable[[Task], None], models: ModelC
             if error is models.error:
                 raise
             yield describe_failure(task, error)
-
-
-def describe_sidecar_failure(task: Task, error: OSError) -> Outcome:
-    reason = f"{task.source}: its sidecar files cannot be copied ({error.strerror}); run the same command again"
-    return Outcome(task, "failed", reason, error=error)
 
 
 def describe_failure(task: Task, error: Exception) -> Outcome:

@@ -31,7 +31,7 @@ class Task:
     is_image: the source is one image.
     video: as in `upscale`; an image uses `size`, `record`, `strict` and `keep_date`.
     creates_folder: create the target's folder if it is missing.
-    copies_subtitles: copy the subtitle files beside the source.
+    copies_subtitles: the subtitles and other companions of the source follow it.
     accepts_damage: as `allow_damaged` of `video`.
     as_published: as in `upscale_image`.
     uncertainty: where the map of an image's uncertainty goes, and its draws.
@@ -39,7 +39,7 @@ class Task:
     planned_s: the estimate of its plan, which the job reports until it has measured its rate.
     derived: names of options that a program has chosen, and the user has not; the model's objections are not raised.
     split: what `plan` or `--segments` does of the job; None is all of it.
-    keeps_private: if the source grants nothing to group and others, neither do the result and new folders.
+    keeps_private: the result and new folders are closed to those who cannot read the source.
     """
 
     source: Path
@@ -52,7 +52,7 @@ class Task:
     overwrite: bool = False
     restart: bool = False
     creates_folder: bool = False
-    copies_subtitles: bool = False
+    copies_subtitles: bool = True
     accepts_damage: bool = False
     as_published: AsPublished | None = None
     uncertainty: tuple[Path, Draws] | None = None
@@ -81,7 +81,9 @@ class Task:
         """Return the task as its job takes it."""
         video = replace(self.video, uncertainty=str(self.uncertainty[0])) if self.uncertainty else self.video
         order = Order(self.source, self.target, self.options.scale, self.encoding, video, self.overwrite, self.restart)
-        return replace(order, split=self.split, keeps_private=self.keeps_private)
+        return replace(
+            order, split=self.split, keeps_private=self.keeps_private, copies_companions=self.copies_subtitles
+        )
 
     def prepare_folder(self) -> None:
         """Create the target's folder if the task says so. Raises OutputError."""

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Literal, NamedTuple
 
 from osediff_video.files.disc_images import disc_advice
+from osediff_video.files.target import find_result_stem
 from osediff_video.sources.kinds import Kind, kind_of, list_visible
 
 DISC_IMAGES = (".iso", ".img")
@@ -44,6 +45,10 @@ def walk(path: Path, output: Path | None = None, *, enters_discs: bool = False) 
 
 
 def find_reason_to_skip(path: Path, output: Path | None) -> str | None:
+    if stem := find_result_stem(path):
+        from osediff_video.job.companions.finding import is_beside_result  # imports PyAV
+
+        return "written beside a result of this program" if is_beside_result(stem) else None
     if not os.path.isdir(path):  # noqa: PTH112 - pathlib raises where it has no permission
         return None
     if output is not None and output.exists() and path.samefile(output):

@@ -29,7 +29,7 @@ def browser_clip(source: AnyPath, target: AnyPath, video: VideoOptions | None = 
     Raises an `OseDiffError` for everything that `upscale` refuses.
     """
     plain = without_stages(video or VideoOptions())
-    order = Order(as_path(source, "source"), as_path(target, "target"), 1.0, VIEW, plain)
+    order = Order(as_path(source, "source"), as_path(target, "target"), 1.0, VIEW, plain, copies_companions=False)
     return require_verified(run_video(order, lambda _: Lanczos())).target
 
 

@@ -89,7 +89,7 @@ def plan_sample(whole: Order, at_s: Fraction | None, seconds: Fraction) -> Plann
         begins_s = options.start_s or Fraction(0)
         ends_s = options.end_s or Fraction(info.duration_s or 0)
         start_s = at_s if at_s is not None else begins_s + (ends_s - begins_s) / 3
-        order = replace(whole, options=select_part(whole.source, options, start_s, seconds))
+        order = replace(whole, options=select_part(whole.source, options, start_s, seconds), copies_companions=False)
     plan, finished = plan_run(order)
     return PlannedSample(order, plan, finished, info.frame_count_estimate)
 

@@ -30,4 +30,5 @@ def run_side_job(text: str, job: Order | VideoPlan) -> Result:
 
 def without_side_files(plan: VideoPlan) -> VideoPlan:
     """Return the plan of a result that is only looked at, which saves a pass over the source."""
-    return replace(plan, streams=tuple(stream for stream in plan.streams if stream.action != "extract"))
+    streams = tuple(stream for stream in plan.streams if stream.action != "extract")
+    return replace(plan, streams=streams, copies_companions=False)

@@ -18,7 +18,7 @@ from image_core.options.upscale import MAX_SCALE, UpscaleOptions, check_range
 from image_core.upscalers.interface import Request, Upscaler
 from osediff_video.api import load_upscaler
 from osediff_video.api.loading import as_path
-from osediff_video.files.privacy import is_private
+from osediff_video.files.privacy import find_guards
 from osediff_video.files.target import check_image_target
 from osediff_video.images.conversion import choose_background, convert_picture, describe_colors
 from osediff_video.images.grey import keep_grey
@@ -128,7 +128,7 @@ def still(
     first, begin = (min(round(edge * factor), all_ - own) for edge, factor, all_, own in edges)
     image = cut(keep_grey(seen[at], image), first, begin, first + size[0], begin + size[1])
     file, lost = replace(wrap_frame(image, None, info.color, find_sampling(info)), record=record).fitted(output.suffix)
-    kept = place_image(output, file, overwrite, is_beside and is_private(origin, output))
+    kept = place_image(output, file, overwrite, find_guards(origin, output) if is_beside else ())
     for note in filter(None, dict.fromkeys((describe_colors(info.color, output.suffix), *lost, *kept))):
         report(note)
     return Still(output, size[1], size[0], used, time_s)

@@ -11,8 +11,9 @@ from image_core.errors import MediaError, OutputError
 from image_core.options.arguments import AnyPath, check_arguments
 from image_core.options.upscale import Engine, Precision
 from image_core.reporting.activity import doing
+from image_core.storage.permissions import restrict
 from osediff_video.chain import list_image_stages
-from osediff_video.files.privacy import is_private
+from osediff_video.files.privacy import find_guards
 from osediff_video.files.suffixes import is_photo, is_video
 from osediff_video.files.target import find_existing
 from osediff_video.planning.room import measure_free_bytes
@@ -121,8 +122,10 @@ def restore(
         planned(plan)
     if dry_run:
         return plan
-    if output is None and all(is_private(path, folder) for path in paths):
-        folder.mkdir(0o700, exist_ok=True)
+    guards = [find_guards(path, folder) for path in paths]
+    if output is None and all(guards) and not folder.exists():
+        folder.mkdir(exist_ok=True)
+        restrict(folder, [guard for of_path in guards for guard in of_path])
     return run_plan(restorer, plan, update, progress)
 
 

@@ -9,8 +9,9 @@ import numpy as np
 from PIL import Image
 
 from image_core.images import ImageArray, scaled_size, to_eight_bit
+from image_core.storage.permissions import restrict
 from image_core.upscalers.lanczos import resize_lanczos
-from osediff_video.files.privacy import is_owner_only
+from osediff_video.files.privacy import find_guards
 from osediff_video.images.image_file import ImageFile, read_image
 from osediff_video.job.result_store import locate_part
 from osediff_video.options.video import VideoOptions
@@ -41,7 +42,8 @@ def write_pictures(output: Path, task: Task, duration_s: float) -> None:
 
     def create(part: str) -> Path:
         path = locate_part(output, task.target, part)
-        path.touch(0o600 if is_owner_only(task.target) else 0o666)
+        path.touch()
+        restrict(path, find_guards(task.target, path))
         return path
 
     write_jpeg(before, LARGEST_JPEG, create(FULL_BEFORE))

@@ -10,7 +10,7 @@ from urllib.parse import quote
 from image_core.errors import OutputError
 from image_core.models.catalogue import advise_best
 from image_core.storage.files import replacing
-from osediff_video.files.placing import name_part
+from osediff_video.files.privacy import find_guards
 from osediff_video.job.result_record import Restored, ResultRecord
 from osediff_video.job.result_store import REPORT_FOLDER, locate_part
 from osediff_video.options.control_wording import name_controls
@@ -65,14 +65,21 @@ def write_records(output: Path, records: Sequence[ResultRecord], others: Sequenc
     head = (STATIC / "head.html").read_text(encoding="utf-8")
     for name in ("style.css", "viewer.js"):
         (output / REPORT_FOLDER / name).write_bytes((STATIC / name).read_bytes())
-    part = name_part(output / REPORT_FOLDER / NAME)  # where a kill leaves it among no results
+    guards = list_guards(output, records, others)
     # a name may not be valid UTF-8
-    with replacing(output / NAME, part), part.open("w", encoding="utf-8", errors="replace") as file:
+    with replacing(output / NAME, guards) as part, part.open("w", encoding="utf-8", errors="replace") as file:
         file.write(head.format(title=escape(output.name), folder=REPORT_FOLDER, count=count, advice=advice))
         file.writelines(format_others(output, others))
         for record in records:
             file.writelines(format_record(output, record))
     return output / NAME
+
+
+def list_guards(output: Path, records: Sequence[ResultRecord], others: Sequence[RestoreItem]) -> list[Path]:
+    """Return the closed subfolders whose files the report names."""
+    folders = {((output / get_restored(record).target).parent, output) for record in records}
+    folders |= {(item.source.parent, find_root(item)) for item in others}
+    return [guard for folder, top in folders for guard in find_guards(folder, top / NAME)]
 
 
 def order_in_report(record: ResultRecord) -> tuple[Path, object]:

@@ -13,6 +13,7 @@ from image_core.options.upscale import Engine, Precision
 from image_core.upscalers.interface import Upscaler
 from osediff_video.files.suffixes import CONTAINERS
 from osediff_video.files.target import shorten_name
+from osediff_video.job.companions.finding import check_apple_edits
 from osediff_video.job.result_store import locate_part
 from osediff_video.media.probe import probe
 from osediff_video.planning.presets import read_preset
@@ -22,8 +23,7 @@ from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.planning import read_image_size
 from osediff_video.workflow.batch.restore_item import RestoreItem
-from osediff_video.workflow.batch.runner import FILE_ERRORS, Runner, describe_failure, describe_sidecar_failure
-from osediff_video.workflow.batch.sidecars import check_sidecars, copy_sidecars
+from osediff_video.workflow.batch.runner import FILE_ERRORS, Runner, describe_failure
 from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
 from osediff_video.workflow.restore import records
 from osediff_video.workflow.restore import report as page
@@ -150,7 +150,7 @@ class Restorer:
             if planned.state != "planned":
                 return self._apply(item, planned)
             item = self._describe(item, choice, planned, asked)
-            item = replace(item, notes=(*item.notes, *check_sidecars(item.source, self.asked.video.strict)))
+            item = replace(item, notes=(*item.notes, *check_apple_edits(item.source, self.asked.video.strict)))
             if item.kind == "photo" and not quick:
                 item = replace(item, suggestions=drop_decided(suggest_for_photo(item), asked))
         except FILE_ERRORS as error:
@@ -217,12 +217,6 @@ class Restorer:
             return self._apply(item, outcome)
         is_new = outcome.state == MADE_NOW or bool(outcome.result and not outcome.result.already_finished)
         try:
-            copy_sidecars(task.source, task.target, not task.is_image, overwrite=is_new and task.overwrite)
-        except OSError as error:
-            return self._apply(item, describe_sidecar_failure(task, error))
-        except FILE_ERRORS as error:
-            return self._apply(item, describe_failure(task, error))
-        try:
             if record := records.find_in_output(self.output, task.target):
                 item = records.recall_notes(item, record)
             self._write_pictures(task, item.duration_s, is_new)
@@ -272,19 +266,17 @@ class Restorer:
 
     def _build_task(self, item: RestoreItem, settings: Settings) -> RestoreTask:
         assert item.target is not None
-        video = settings.video
         return RestoreTask(
             item.source,
             item.target,
             item.kind == "photo",
             settings.model_name,
             settings.image,
-            video,
+            settings.video,
             settings.encoding,
             self.overwrite,
             self.restart,
             creates_folder=True,
-            copies_subtitles=video.slowdown == 1 and not video.start_s,  # else their times would be wrong
             planned_s=item.seconds,
             derived=self.asked.unnamed,
             keeps_private=self.keeps_private,

@@ -8,6 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from image_core.storage.files import flush_to_disk, replacing, sha256, sync_folder, write_whole
+from image_core.storage.parts import name_part
 
 
 class StopError(Exception):
@@ -120,3 +121,21 @@ def test_macos_reports_a_failed_flush(tmp_path, macos):
     (tmp_path / "notes.txt").touch()
     with pytest.raises(OSError, match="Input/output"):
         flush_to_disk(tmp_path / "notes.txt")
+
+
+def test_a_repeat_removes_the_parts_of_its_own_target(tmp_path):
+    path = tmp_path / "notes.txt"
+    other = name_part(tmp_path / "other.txt")
+    other.touch()
+    name_part(path).touch()
+    (name_part(path) / "frames").mkdir(parents=True)
+    write_whole(path, "new")
+    assert set(tmp_path.iterdir()) == {path, other}
+
+
+def test_of_two_writers_neither_fails(tmp_path):
+    path = tmp_path / "notes.txt"
+    with replacing(path) as part:
+        part.write_text("slow")
+        write_whole(path, "quick")
+    assert [one.read_text() for one in tmp_path.iterdir()] == ["quick"]

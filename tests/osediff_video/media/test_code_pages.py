@@ -11,8 +11,8 @@ from click.testing import CliRunner
 
 from cli.main import cli
 from image_core.errors import OutputError
+from osediff_video.job.companions import placing
 from osediff_video.media.remux import ASS_HEADER
-from osediff_video.media.writing import side_files
 from osediff_video.options.encoding import Encoding
 from tests.support.media_files import copy, sample_image
 from tests.support.rich_video import FONT, MILLISECOND, cover
@@ -151,10 +151,14 @@ def test_a_part_without_lines_gets_no_file(tmp_path, codec):
     assert {path.name for path in tmp_path.iterdir()} == {"in.mkv", "out.mp4"}
 
 
-def test_no_other_file_is_replaced_and_a_repeat_adds_none(tmp_path):
+def test_another_file_moves_aside_and_a_repeat_adds_none(tmp_path):
     source = write_source(tmp_path / "in.mkv", [RUSSIAN, POLISH])
     (tmp_path / "out.rus.srt").write_bytes(b"mine")
-    expected = {"out.rus.srt": b"mine", "out.2.rus.srt": format_srt(RUSSIAN), "out.3.rus.srt": format_srt(POLISH)}
+    expected = {
+        "out (edited).rus.srt": b"mine",
+        "out.rus.srt": format_srt(RUSSIAN),
+        "out.2.rus.srt": format_srt(POLISH),
+    }
     for _ in range(2):
         copy(source, tmp_path / "out.mp4", overwrite=True)
         assert read_subtitle_files(tmp_path) == expected
@@ -166,12 +170,12 @@ def test_an_odd_language_tag_stays_out_of_the_name(tmp_path):
 
 
 def test_a_job_that_cannot_write_the_file_resumes(tmp_path, monkeypatch):
-    def fail(_):
+    def fail(*_):
         raise OSError(errno.ENOSPC, "No space left on device")
 
     source = write_source(tmp_path / "in.mkv", [RUSSIAN])
     with monkeypatch.context() as patch, pytest.raises(OutputError, match="No space left"):
-        patch.setattr(side_files, "replacing", fail)
+        patch.setattr(placing, "replacing", fail)
         copy(source, tmp_path / "out.mp4")
     assert not (tmp_path / "out.mp4").exists()
     assert copy(source, tmp_path / "out.mp4").resumed == 50

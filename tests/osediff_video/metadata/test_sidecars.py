@@ -1,13 +1,13 @@
 """Sidecars follow their file under its new name, and describe the result."""
 
-import os
 import re
-import time
 
 import pytest
 from PIL import Image
 
-from osediff_video.workflow.batch.sidecars import copy_sidecars
+from osediff_video.job.companions.placing import add_missing
+from osediff_video.job.result_record import ResultRecord
+from osediff_video.options.video import VideoOptions
 from tests.support.media_files import write_video
 from tests.support.tagged_files import XMP, make_photo
 
@@ -21,14 +21,14 @@ def folders(tmp_path):
     return tmp_path / "in", tmp_path / "out"
 
 
-def copy(folders, source, target, sidecars, orientation=1, **arguments):
+def copy(folders, source, target, sidecars, orientation=1):
     """Return the content of each file beside the result."""
     source, target = folders[0] / source, folders[1] / target
     source.write_bytes(make_photo(orientation=orientation))
     Image.new("RGB", (96, 128) if orientation > 4 else (128, 96)).save(target)
     for name, data in sidecars.items():
         source.with_name(name).write_bytes(data)
-    copy_sidecars(source, target, is_video=False, **arguments)
+    add_missing(ResultRecord(), source, target, VideoOptions())
     return {path.name: path.read_bytes() for path in folders[1].iterdir() if path != target}
 
 
@@ -63,20 +63,15 @@ def test_only_a_rotation_that_was_not_applied_stays(folders, encoding, stored, s
         assert re.findall(r'st(?:Dim|Area):[xywh]="([^"]*)', text) == ["96", "128", "0.875", "0.25", "0.125", "0.25"]
 
 
-@pytest.mark.parametrize(
-    ("overwrite", "age_s", "expected"), [(False, 0, b"copy"), (True, 0, b"new"), (True, -99, b"copy")]
-)
-def test_an_earlier_copy_is_replaced_only_on_request_and_unedited(folders, overwrite, age_s, expected):
-    earlier = folders[1] / "a.jpg.json"
-    earlier.write_bytes(b"copy")
-    os.utime(earlier, (time.time() - age_s,) * 2)
-    assert copy(folders, "a.jpg", "a.jpg", {"a.jpg.json": b"new"}, overwrite=overwrite) == {"a.jpg.json": expected}
+def test_a_finished_result_keeps_the_sidecar_that_it_has(folders):
+    (folders[1] / "a.jpg.json").write_bytes(b"copy")
+    assert copy(folders, "a.jpg", "a.jpg", {"a.jpg.json": b"new"}) == {"a.jpg.json": b"copy"}
 
 
 def test_a_video_takes_the_files_of_its_camera_along(folders):
     source, target = write_video(folders[0] / "a.mov", [0]), write_video(folders[1] / "a.mp4", [0], size=(96, 128))
     for name in ("a.THM", "aM01.XML", "a.mov.xmp"):
         source.with_name(name).write_bytes(XMP % 1)
-    copy_sidecars(source, target, is_video=True)
+    add_missing(ResultRecord(), source, target, VideoOptions())
     assert {path.name for path in folders[1].iterdir()} == {"a.mp4", "a.THM", "aM01.XML", "a.mp4.xmp"}
     assert b'stDim:w="128"' in target.with_name("a.mp4.xmp").read_bytes()

@@ -1,0 +1,165 @@
+"""Find companions by their names: subtitles, audio, XMP, Takeout's JSON, and the files of cameras."""
+
+import os
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from functools import lru_cache
+from pathlib import Path
+
+from image_core.errors import OutputError
+from osediff_video.files.suffixes import IMAGES, UNREADABLE_IMAGES, VIDEOS, is_media, is_photo
+from osediff_video.files.target import fold_name
+from osediff_video.job.result_store import find_record
+from osediff_video.sources.kinds import MORE_VIDEOS
+
+SUBTITLES = (".srt", ".ass", ".ssa", ".vtt", ".sub", ".idx", ".sbv", ".smi", ".sup", ".mks", ".scc", ".ttml")
+AUDIO = (".mka", ".ac3", ".eac3", ".dts", ".thd", ".aac", ".m4a", ".mp2", ".mp3", ".flac", ".wav", ".opus", ".ogg")
+TIMED = (*SUBTITLES, *AUDIO)
+ANY_VIDEOS = (*VIDEOS, *MORE_VIDEOS)
+SUBTITLE_FOLDERS = "subs", "subtitles"
+EXTRA = re.compile(r"(\b|_)(sample|trailer)(\b|_)", re.IGNORECASE)
+
+TAKEOUT = ".supplemental-metadata"
+TAKEOUT_LETTERS = 46
+"""Google Takeout cuts the name of a sidecar here, and then adds the number of a duplicate and .json."""
+
+DUPLICATE = re.compile(r"(.*?)(\(\d+\))?", re.DOTALL)
+EDITED = re.compile(r"-(edited|bearbeitet|modifié|editado|ha editado|modificato|bewerkt|edytowane|編集済み)$", re.I)
+"""Takeout's edited copies share the sidecar of their original."""
+
+OF_CAMERAS = ".thm", "m01.xml"
+"""Endings of the files in which cameras keep a video's date."""
+
+APPLE_EDITS = ".aae"
+
+
+def get_stem(path: Path) -> str:
+    """Return what the names of companions begin with. The name of a folder of frames may have dots."""
+    return path.stem if is_media(path) or path.is_file() else path.name
+
+
+def find_companions(source: Path, target: Path) -> dict[Path, str]:
+    """Return each companion of a source, and its name beside the target."""
+    return find_beside(source, target) | ({} if is_photo(target) else dict(find_in_subs(source, target)))
+
+
+def find_beside(source: Path, target: Path) -> dict[Path, str]:
+    """Do as `find_companions` in the source's own folder."""
+    stem = get_stem(target)
+    wanted = [(source.name, target.name, ".xmp"), (get_stem(source), stem, ".xmp")]
+    found: dict[Path, str] = {}
+    if not is_photo(target):
+        wanted += [(get_stem(source), stem, ending) for ending in OF_CAMERAS]
+        found |= find_timed(source.parent, source, target)
+    for old, new, ending in wanted:
+        if path := find_named(source.parent, old + ending):
+            found[path] = new + path.name[-len(ending) :]
+    for name, ending in list_takeout_names(source):
+        if path := find_named(source.parent, name):
+            is_renamed = source.name != target.name  # else importers know how Takeout shortens and numbers names
+            return found | {path: target.name + ending if is_renamed else path.name}
+    return found
+
+
+def find_timed(folder: Path, source: Path, target: Path) -> Iterator[tuple[Path, str]]:
+    """Yield the subtitles and audio files in a folder that are named after a source, and after no other video more."""
+    rivals = [base for video in list_rivals(source, ANY_VIDEOS) for base in (video.name, video.stem)]
+    if source.name != target.name:  # a result takes no file from its source, unless that has its full name
+        rivals = [*(base for base in rivals if base != target.stem), target.name]
+    for path in list_alike(folder, source.name):
+        fits = {old: measure_fit(path.name, old) for old in (source.name, get_stem(source))}
+        old = max(fits, key=fits.__getitem__)
+        is_best = fits[old] >= max([1, *(measure_fit(path.name, base) for base in rivals)])
+        if is_best and path.suffix.lower() in TIMED and path.is_file():
+            new = target.name if old != get_stem(source) else get_stem(target)
+            yield path, ".".join([new, *path.name.split(".")[old.count(".") + 1 :]])
+
+
+def find_in_subs(source: Path, target: Path) -> Iterator[tuple[Path, str]]:
+    """Yield the subtitles of a video in Subs/ and Subs/NAME/, and their names beside the target."""
+    for subs in (path for name in SUBTITLE_FOLDERS for path in list_alike(source.parent, name) if path.is_dir()):
+        named = dict(find_timed(subs, source, target))
+        yield from named.items()
+        folders = [path for path in list_alike(subs, source.name) if fold_name(path.name) == fold_name(source.stem)]
+        for folder in [*folders, subs] if is_only_film(source, target) else folders:
+            for path in sorted(folder.glob("[!.]*")):
+                if path.suffix.lower() in SUBTITLES and path not in named:
+                    yield path, f"{get_stem(target)}.{path.name}"
+
+
+def is_only_film(source: Path, target: Path) -> bool:
+    """Return whether the other videos in a folder are only results, samples and trailers."""
+    videos = (path for path in source.parent.glob("[!.]*") if path.suffix.lower() in ANY_VIDEOS)
+    others = (path for path in videos if path.name not in (source.name, target.name))
+    return all(EXTRA.search(path.stem) or find_record(path) for path in others)
+
+
+def is_shared(path: Path, target: Path) -> bool:
+    """Return whether a file beside a result is named after another video or photograph as much."""
+    kinds = ANY_VIDEOS if path.suffix.lower() in TIMED else (*ANY_VIDEOS, *IMAGES, *UNREADABLE_IMAGES)
+    own = max(1, measure_fit(path.name, target.name), measure_fit(path.name, get_stem(target)))
+    rivals = (rival for rival in list_rivals(path, kinds) if fold_name(rival.name) != fold_name(target.name))
+    return any(measure_fit(path.name, base) >= own for rival in rivals for base in (rival.name, rival.stem))
+
+
+def is_beside_result(stem: Path) -> bool:
+    """Return whether a result's name begins with this one and a dot."""
+    return any(measure_fit(path.name, stem.name) and find_record(path) for path in list_alike(stem.parent, stem.name))
+
+
+def check_apple_edits(source: Path, strict: bool) -> list[str]:
+    """Return a note on edits that are valid for the original alone. strict: raise OutputError instead."""
+    edits = find_named(source.parent, source.stem + APPLE_EDITS)
+    if edits is None:
+        return []
+    note = f"the edits of Apple Photos in {edits.name} are left out; export the edited version to keep them"
+    if strict:
+        raise OutputError(f"{source}: with --strict nothing may be lost, but {note}")
+    return [note]
+
+
+def list_takeout_names(source: Path) -> list[tuple[str, str]]:
+    """Return the names that Takeout may have given a file's sidecar, the likeliest first, and their plain endings."""
+    numbered = DUPLICATE.fullmatch(source.stem)
+    assert numbered is not None
+    stems = [(source.stem, ""), (numbered[1], numbered[2] or "")]
+    stems += [(EDITED.sub("", stem), number) for stem, number in stems]
+    names = []
+    for stem, number in stems:
+        for label in (TAKEOUT, ""):
+            whole = stem + source.suffix + label
+            names += [(f"{name}{number}.json", f"{label}.json") for name in (whole, whole[:TAKEOUT_LETTERS])]
+        names += [(f"{stem}{source.suffix}{TAKEOUT[:end]}{number}.json", ".json") for end in range(1, len(TAKEOUT))]
+    return [*names, (f"{source.stem}.json", ".json")]
+
+
+def measure_fit(name: str, base: str) -> int:
+    """Return how well a name continues another with a dot: 0 if not, more for a longer one and in its letter case."""
+    return 2 * len(fold_name(base)) + name.startswith(base) if fold_name(name).startswith(f"{fold_name(base)}.") else 0
+
+
+def find_named(folder: Path, name: str) -> Path | None:
+    """Return the file of this name, in any letter case; that with the same stem first."""
+    found = [path for path in list_alike(folder, name) if fold_name(path.name) == fold_name(name) and path.is_file()]
+    return min(found, key=lambda path: not name.startswith(path.stem), default=None)
+
+
+def list_rivals(path: Path, suffixes: tuple[str, ...]) -> list[Path]:
+    return [one for one in list_alike(path.parent, path.name) if one.suffix.lower() in suffixes and one != path]
+
+
+def list_alike(folder: Path, name: str) -> list[Path]:
+    """Return the entries of a folder that have this name up to its first dot."""
+    with suppress(OSError):  # it may be entered, but not listed
+        index = index_names(folder.absolute(), folder.stat().st_mtime_ns)
+        return [folder / found for found in sorted(index.get(fold_name(name).partition(".")[0], ()))]
+    return []
+
+
+@lru_cache(8)  # a folder of thousands of photographs is listed once
+def index_names(folder: Path, modified_ns: int) -> dict[str, list[str]]:  # noqa: ARG001 - part of the key
+    index: dict[str, list[str]] = {}
+    for name in os.listdir(folder):  # noqa: PTH208
+        index.setdefault(fold_name(name).partition(".")[0], []).append(name)
+    return index

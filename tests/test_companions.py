@@ -1,0 +1,179 @@
+"""Companions follow their video, ours are replaced with the result, and no other is lost."""
+
+import shutil
+from pathlib import Path
+
+import av
+import numpy as np
+import pytest
+from PIL import Image
+
+from osediff_video import OutputError, VideoOptions, find_sources, upscale, upscale_image
+from osediff_video.job.companions.finding import find_companions
+from tests.support.media_files import sample_image, write_video
+from tests.support.recorded_calls import invoke
+
+SRT = "1\n00:00:00,500 --> 00:00:00,700\nHello\n"
+SHIFTED = "1\n00:00:00,100 --> 00:00:00,300\nHello\n"
+integration = pytest.mark.integration
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("out").mkdir()
+
+
+@pytest.fixture
+def film():
+    write_video(Path("Film.mkv"), [512 * number for number in range(25)], size=(24, 32))
+    Path("Film.srt").write_text(SRT)
+
+
+def make(target="out/a.mp4", **video):
+    return upscale("Film.mkv", target, model="none", scale=1, overwrite=True, video=VideoOptions(**video))
+
+
+def read_subtitles(folder="out"):
+    return {path.name: path.read_text() for path in Path(folder).glob("*.srt")}
+
+
+@pytest.mark.parametrize(
+    ("source", "others", "expected"),
+    [
+        ("Film.mkv", "Film.en.forced.srt Film.idx Film.sub Film2.srt Film.nfo", "r.en.forced.srt r.idx r.sub"),
+        ("Film.mkv", "Film.ger.mka Film.ac3 Film.sup Film.mkv.vtt Film.ger.jpg", "r.ac3 r.ger.mka r.mp4.vtt r.sup"),
+        ("Tape.mp4", "TAPE.SRT", "r.SRT"),
+        ("Caf\u00e9.avi", "Cafe\u0301.fr.ass", "r.fr.ass"),
+        ("a.avi", "a.b.mp4 a.b.srt a.b.en.srt a.c.srt", "r.c.srt"),
+        ("a.b.mp4", "a.avi a.b.srt a.srt", "r.srt"),
+        ("a.avi", "a.mov a.srt a.mov.en.srt", "r.srt"),
+        ("Film.mkv", "Subs/2_English.srt film-sample.mkv", "r.2_English.srt"),
+        ("E1.mkv", "E2.mkv subs/x.srt subs/E1/2_en.srt subs/E2/3.srt subs/E1.de.srt", "r.2_en.srt r.de.srt"),
+    ],
+)
+def test_what_belongs_to_a_video(source, others, expected):
+    for path in map(Path, [source, *others.split()]):
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.touch()
+    assert sorted(find_companions(Path(source), Path("out/r.mp4")).values()) == expected.split()
+
+
+@integration
+@pytest.mark.usefixtures("film")
+def test_ours_are_replaced_or_removed_and_others_move_aside():
+    for language in ("de", "fr"):
+        Path(f"Film.{language}.srt").write_text(SRT.replace("Hello", language))
+    make()
+    Path("Film.de.srt").unlink()
+    Path("out/a.fr.srt").write_text("corrected")
+    Path("out/a.it.srt").write_text("downloaded")
+    Path("out/ab.srt").write_text("of another")
+    notes = make(start_s=0.4).notes
+    assert read_subtitles() == {
+        "a.srt": SHIFTED,
+        "a.fr.srt": SHIFTED.replace("Hello", "fr"),
+        "a (edited).fr.srt": "corrected",
+        "a (edited).it.srt": "downloaded",
+        "ab.srt": "of another",
+    }
+    assert "a (edited).fr.srt" in str(notes)
+
+
+@integration
+@pytest.mark.usefixtures("film")
+def test_ours_are_known_after_the_result_is_deleted_and_those_of_a_copy_stay():
+    make(start_s=0.4)
+    shutil.copy("out/a.mp4", "out/b.mp4")
+    make("out/b.mp4")
+    assert read_subtitles() == {"a.srt": SHIFTED, "b.srt": SRT}
+    Path("out/a.mp4").unlink()
+    make()
+    assert read_subtitles() == {"a.srt": SRT, "b.srt": SRT}
+
+
+@integration
+@pytest.mark.usefixtures("film")
+def test_an_edited_result_takes_its_companions_aside():
+    make(start_s=0.4)
+    Path("out/a.mp4").write_text("edited")
+    make()
+    assert read_subtitles() == {"a (edited).srt": SHIFTED, "a.srt": SRT}
+
+
+@integration
+@pytest.mark.usefixtures("film")
+@pytest.mark.parametrize(
+    ("target", "trimmed", "whole"),
+    [
+        ("Film.mp4", {"Film.mp4.srt": SHIFTED, "Film.mp4.en.srt": SHIFTED + "."}, {}),
+        (
+            "Film.en.mp4",
+            {"Film.en.mp4.srt": SHIFTED, "Film.en.en.srt": SHIFTED + "."},
+            {"Film.en.mp4.srt": SRT, "Film.en.en.srt": SRT + "."},
+        ),
+    ],
+)
+def test_the_companions_of_the_source_are_never_touched(target, trimmed, whole):
+    Path("Film.en.srt").write_text(SRT + ".")
+    before = read_subtitles(".")
+    for _ in range(2):
+        make(target, start_s=0.4)
+        assert read_subtitles(".") == before | trimmed
+    make(target)
+    assert read_subtitles(".") == before | whole
+
+
+@integration
+@pytest.mark.usefixtures("film")
+@pytest.mark.parametrize(("video", "click_s", "length_s"), [({"start_s": 0.4}, 0.1, 0.6), ({"slow_motion": 2}, 1, 2)])
+def test_an_audio_file_gets_the_times_of_the_result(video, click_s, length_s):
+    samples = np.zeros((1, 48000), np.int16)
+    samples[0, 24000:24480] = 20000
+    with av.open("Film.ger.wav", "w") as container:
+        stream = container.add_stream("pcm_s16le", 48000, layout="mono")
+        frame = av.AudioFrame.from_ndarray(samples, layout="mono")
+        frame.sample_rate = 48000
+        container.mux([*stream.encode(frame), *stream.encode()])
+    make(**video)
+    with av.open("out/a.ger.mka") as container:
+        frames = list(container.decode(audio=0))
+    sound = np.abs(np.concatenate([frame.to_ndarray()[0] for frame in frames]).astype(float))
+    assert frames[0].time + np.argmax(sound > sound.max() / 2) / 48000 == pytest.approx(click_s, abs=0.04)
+    assert frames[0].time + len(sound) / 48000 == pytest.approx(length_s, abs=0.1)
+
+
+@integration
+@pytest.mark.usefixtures("film")
+def test_what_cannot_follow_a_trim_is_named_and_with_strict_refused():
+    Path("Film.ac3").write_text("no audio")
+    assert "Film.ac3 is left out" in str(make(start_s=0.4).notes)
+    with pytest.raises(OutputError, match=r"Film\.ac3"):
+        make(start_s=0.2, strict=True)
+    assert {path.name for path in Path("out").glob("a.*") if path.is_file()} == {"a.mp4", "a.srt"}
+
+
+@integration
+@pytest.mark.usefixtures("film")
+def test_an_assembled_result_gets_them_and_a_preview_does_not():
+    job = "Film.mkv", "-o", "out/a.mp4", "--model", "none", "--scale", "1", "--start", "0.4"
+    invoke("plan", *job, code=0)
+    invoke("upscale", *job, "--segments", "0", code=0)
+    invoke("assemble", "out/a.mp4", code=0)
+    invoke("preview", "Film.mkv", "-o", "out/p.mp4", "--model", "none", "--at", "0", code=0)
+    assert read_subtitles() == {"a.srt": SHIFTED}
+
+
+@integration
+def test_what_lies_beside_an_image_is_no_source_and_goes_with_it():
+    Path("in").mkdir()
+    first, second = (Image.fromarray(sample_image(number)) for number in range(2))
+    for name in ("in/a.gif", "in/logo.animation.gif"):
+        first.save(name, save_all=True, append_images=[second], duration=100)
+    upscale_image("in/a.gif", model="none", scale=2)
+    assert Path("in/a_x2.animation.gif").exists()
+    found = {item.name for item in find_sources("in") if item.state == "found"}
+    assert "logo.animation.gif" in found and "a_x2.animation.gif" not in found
+    first.save("in/a.gif")
+    upscale_image("in/a.gif", model="none", scale=2, overwrite=True)
+    assert not list(Path("in").glob("a_x2*.gif"))
