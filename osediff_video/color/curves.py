@@ -1,5 +1,6 @@
 """Hold the tone curves that undo fading, one for each of red, green and blue, and apply them."""
 
+import math
 from typing import Any, NamedTuple
 
 import cv2
@@ -20,36 +21,39 @@ class Curves(NamedTuple):
 
     black, white: where each channel of the faded picture begins and ends. gamma: balances its midtones.
     amount: how much of the correction applies; 0 for a picture that is not faded.
+    lift: the gain of the corrected shadows. It falls towards white, so nothing clips.
     """
 
     black: tuple[float, ...] = (0.0, 0.0, 0.0)
     white: tuple[float, ...] = (1.0, 1.0, 1.0)
     gamma: tuple[float, ...] = (1.0, 1.0, 1.0)
     amount: float = 0.0
+    lift: float = 1.0
 
     @property
     def gain(self) -> float:
         """Return roughly how much the contrast grows, and with it the noise."""
-        return 1 / (1 - self.amount * sum(self.black) / 3)
+        return math.pow(self.lift, self.amount / 2) / (1 - self.amount * sum(self.black) / 3)
 
     def map_levels(self, levels: NDArray[np.float64], channel: int) -> NDArray[np.float64]:
         """Return the corrected levels of a channel. Pure black and white stay, for bars and subtitles."""
         bottom = min(NEW_BLACK, *self.black)
-        # only the veil is removed, so a night scene stays dark
+        # white is not stretched to 1, which would turn night into day
         contrast = max((white - black) / (1.001 - black) for black, white in zip(self.black, self.white, strict=True))
         shares = np.linspace(0, 1, 33)
         before = self.black[channel] + shares * (self.white[channel] - self.black[channel])
         after = bottom + shares ** self.gamma[channel] * contrast * (1 - bottom)
         corrected = np.interp(levels, [0, *before, 1], [0, *after, 1])
-        return levels + self.amount * (corrected - levels)
+        lifted = self.lift * corrected / (1 + (self.lift - 1) * corrected)
+        return levels + self.amount * (lifted - levels)
 
 
 def parse_curves(values: Any) -> Curves | None:
     """Return the curves that were stored as JSON; None for None."""
     if values is None:
         return None
-    black, white, gamma, amount = values
-    return Curves(tuple(black), tuple(white), tuple(gamma), amount)
+    black, white, gamma, *amounts = values  # up to 0.12.0 without a lift
+    return Curves(tuple(black), tuple(white), tuple(gamma), *amounts)
 
 
 def apply_curves(image: ImageArray, curves: Curves, dimming: float = 1.0) -> NDArray[np.uint16]:

@@ -13,6 +13,7 @@ from image_core.images import ImageArray, factor_between, scaled_size, with_dept
 from image_core.options.upscale import AsPublished
 from image_core.reporting.remarks import Remark
 from image_core.upscalers.interface import Size, Upscaler
+from osediff_video.color.brightness import keep_brightness
 from osediff_video.color.curves import HARDLY, apply_curves
 from osediff_video.color.fading import find_obstacle, fit_curves, sample_tones
 from osediff_video.images.alpha import upscale_alpha
@@ -107,7 +108,7 @@ def restore_color(
     tones = sample_tones(image, alpha)
     if tones.is_flat:
         return image, ["--restore-color: it does not look faded: it is one flat colour"]
-    curves = fit_curves(tones, force)
+    curves = keep_brightness(fit_curves(tones, force), tones)
     if not curves.amount:
         reason = find_obstacle(tones) or "its black is nearly neutral"
         return image, [f"--restore-color: it does not look faded: {reason}; add --force-color to correct it anyway"]

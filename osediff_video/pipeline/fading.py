@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from functools import cached_property
 from itertools import pairwise
 
+from osediff_video.color.brightness import keep_brightness
 from osediff_video.color.curves import HARDLY, Curves
 from osediff_video.color.fading import Tones, pool_tones, sample_tones
 from osediff_video.color.reel import Reel
@@ -57,7 +58,7 @@ class FadingTracker:
     def choose_curves(self, opening: Sequence[Frame]) -> Curves:
         options = self.scenes.at(opening[0]).upscaler.options
         tones = sample_opening(opening, self.reel.usual)
-        curves = self.reel.choose_curves(tones, options.force_color)
+        curves = keep_brightness(self.reel.choose_curves(tones, options.force_color), tones)
         is_declined = options.restore_color and curves.amount < HARDLY and not options.force_color
         if is_declined and not tones.is_flat and not self.has_reported:
             self.has_reported = True

@@ -20,7 +20,8 @@ from osediff_video import (
     upscale_frames,
     upscale_image,
 )
-from osediff_video.color.curves import Curves, parse_curves
+from osediff_video.color.brightness import keep_brightness
+from osediff_video.color.curves import Curves, apply_curves, parse_curves
 from osediff_video.color.fading import fit_curves, sample_tones
 from osediff_video.color.reel import Reel
 from osediff_video.images.image_file import read_image
@@ -45,6 +46,16 @@ def correct(image, strength=1):
     return restore_color(image, strength)[0]
 
 
+def median_luma(image):
+    return np.median(image @ (0.299, 0.587, 0.114))
+
+
+def measure_color_error(result, truth):
+    """Return the difference from the ground truth at equal brightness, since a result keeps that of its source."""
+    gamma = np.log(median_luma(truth) / 255) / np.log(median_luma(result) / 255)
+    return measure_difference(np.uint8(np.rint(255 * (result / 255) ** gamma)), truth)
+
+
 def paint(*colors):
     """Return the grey picture with its tones mapped to a gradient."""
     levels = np.linspace(0, 255, len(colors))
@@ -61,7 +72,7 @@ def draw_card():
 @pytest.mark.parametrize("unit", [np.uint8(1), np.uint16(257)])
 def test_most_of_the_fading_goes(stock, unit):
     faded = fade_image(PHOTO, stock)
-    assert measure_difference(to_eight_bit(correct(faded * unit)), PHOTO) < 0.4 * measure_difference(faded, PHOTO)
+    assert measure_color_error(to_eight_bit(correct(faded * unit)), PHOTO) < 0.4 * measure_difference(faded, PHOTO)
 
 
 def test_real_prints_come_near_their_manual_correction(shared):
@@ -74,7 +85,24 @@ def test_a_deep_red_print_gets_a_neutral_black_and_loses_most_of_its_cast(shared
     faded = read_image(shared / "cases/albums/red_print.jpg").image
     result = correct(faded)
     assert np.ptp(sample_tones(result).black) < 0.02
-    assert np.ptp(result.mean((0, 1))) < 0.3 * np.ptp(faded.mean((0, 1)))
+    unlifted = to_eight_bit(apply_curves(faded, fit_curves(sample_tones(faded))))  # a lift scales what is left
+    assert np.ptp(unlifted.mean((0, 1))) < 0.3 * np.ptp(faded.mean((0, 1)))
+
+
+@pytest.mark.parametrize("stock", STOCKS)
+@pytest.mark.parametrize("exposure", [1, 0.6])
+def test_a_print_keeps_its_brightness(stock, exposure):
+    faded = fade_image(PHOTO * exposure, stock)
+    assert median_luma(correct(faded)) == pytest.approx(median_luma(faded), rel=0.1)
+
+
+@pytest.mark.parametrize("name", ["photo_b", "photo_c", "photo_e", "group", "captain"])
+def test_a_real_print_keeps_its_brightness_and_the_detail_of_its_shadows(shared, name):
+    faded = read_image(shared / f"data/faded/{name}.jpg").image
+    result = correct(faded)
+    assert median_luma(result) == pytest.approx(median_luma(faded), rel=0.07)
+    shadows = faded[..., 1] < np.quantile(faded[..., 1], 0.25)
+    assert result[shadows, 1].std() > faded[shadows, 1].std()
 
 
 def test_half_the_strength_goes_half_the_way():
@@ -105,7 +133,7 @@ def test_what_is_not_faded_stays_and_gets_no_suggestion(name):
 def test_any_strong_cast_of_black_is_corrected(black, exposure):
     truth = np.uint8(PHOTO * exposure)
     faded = np.uint8(black + truth * (1 - np.divide(black, 255)))
-    assert measure_difference(correct(faded), truth) < 0.3 * measure_difference(faded, truth)
+    assert measure_color_error(correct(faded), truth) < 0.3 * measure_difference(faded, truth)
     assert Reel([sample_tones(faded)] * 3).choose_curves(sample_tones(faded)).amount == 1
 
 
@@ -163,7 +191,8 @@ def test_a_faded_night_stays_dark():
 
 @pytest.mark.parametrize("gain", [0, 0.2, 0.5, 0.8])
 def test_an_editors_fade_is_not_tinted(gain):
-    result = correct_frame(Frame(np.uint8(FADED * gain)), fit_curves(sample_tones(FADED)))
+    tones = sample_tones(FADED)
+    result = correct_frame(Frame(np.uint8(FADED * gain)), keep_brightness(fit_curves(tones), tones))
     assert measure_difference(to_eight_bit(result.image), np.uint8(correct(FADED) * gain)) < 4
 
 
@@ -197,8 +226,12 @@ def test_the_model_removes_the_noise_that_more_contrast_brings():
 
 
 def test_curves_are_stored_exactly():
-    curves = fit_curves(sample_tones(FADED))
+    curves = keep_brightness(fit_curves(sample_tones(FADED)), sample_tones(FADED))
     assert parse_curves(json.loads(json.dumps(curves))) == curves
+
+
+def test_a_scene_that_an_earlier_release_began_goes_on_without_a_lift():
+    assert parse_curves([[0.2, 0.1, 0.1], [1, 1, 1], [1, 1, 1], 0.5])[3:] == (0.5, 1)
 
 
 @pytest.fixture
@@ -216,6 +249,7 @@ def test_a_spliced_reel_has_one_correction_in_each_scene(spliced):
     results = [frame.image for frame in read(upscale("in.mkv", "out.mkv", encoding=LOSSLESS, **PLAIN).target)]
     assert np.array_equal(results[9], PHOTO)
     assert measure_difference(results[10], spliced[10]) > 10
+    assert median_luma(results[30]) == pytest.approx(median_luma(spliced[30]), rel=0.1)
     assert np.array_equal(results[10][:, 98:], results[59][:, :30])
     assert "try --restore-color" in call(["probe", "in.mkv"])
     assert "try --restore-color" not in call(["probe", "--restore-color", "in.mkv"])
