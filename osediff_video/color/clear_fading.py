@@ -7,6 +7,14 @@ CLEAR_TINT = 0.14
 CLEAR_MAGENTA = 0.05
 """Of black. One that is only raised, or slightly brown, may belong to the subject."""
 
+SLIGHT_TINT = 0.09
+VEILED_TOE = 0.05
+VEILED_CORRELATION = 0.9
+"""A slighter tint counts in a muted picture whose shadows all lie on it. A subject has few tones near its darkest."""
+
+COLORFUL = 0.3
+"""Channels that agree less show a vivid subject, such as a red dress."""
+
 LEAST_SHADING = 0.03
 LEAST_CORRELATION = 0.7
 MOST_TOE = 0.12
@@ -17,7 +25,19 @@ LEAST_BALANCE = 0.5
 
 def is_clearly_faded(tones: Tones) -> bool:
     is_tinted = measure_tint(tones) > CLEAR_TINT or measure_magenta(tones.black) > CLEAR_MAGENTA
-    return is_tinted and rate_fading(tones) == 1 and is_typical_print(tones)
+    if not (is_tinted or is_veiled(tones)) or measure_correlation(tones) < COLORFUL:
+        return False
+    return rate_fading(tones) == 1 and is_typical_print(tones)
+
+
+def is_veiled(tones: Tones) -> bool:
+    is_muted = measure_correlation(tones) > VEILED_CORRELATION
+    return measure_tint(tones) > SLIGHT_TINT and measure_toe(tones) < VEILED_TOE and is_muted
+
+
+def measure_toe(tones: Tones) -> float:
+    """Return how far the shadows lie above black, as a share of the contrast."""
+    return float(tones.stretch(tones.get_quantile(0.05)).mean())
 
 
 def is_typical_print(tones: Tones) -> bool:
@@ -33,9 +53,9 @@ def is_typical_print(tones: Tones) -> bool:
     shading = min((tones.get_quantile(share + 0.65) - tones.get_quantile(share)).max() for share in (0.05, 0.3))
     if shading < LEAST_SHADING:  # a title card
         return False
-    has_shadows = tones.stretch(tones.get_quantile(0.05)).mean() < MOST_TOE
+    has_shadows = measure_toe(tones) < MOST_TOE
     is_muted = measure_correlation(tones) > LEAST_CORRELATION
-    return bool(has_shadows and is_muted) or measure_magenta(tones.black) > CLEAR_MAGENTA
+    return (has_shadows and is_muted) or measure_magenta(tones.black) > CLEAR_MAGENTA
 
 
 def measure_orange(color: Values) -> float:
