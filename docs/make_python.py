@@ -4,6 +4,7 @@ import ast
 import inspect
 import re
 import textwrap
+from collections.abc import Sequence
 from dataclasses import MISSING, fields, is_dataclass
 from pathlib import Path
 
@@ -38,6 +39,15 @@ FOR_FRONT_ENDS = {
     "Batches": ("Restorer", "Runner", "Task", "Outcome", "Listener", "ModelCache", "MADE_NOW", "MADE_EARLIER"),
 }  # fmt: skip
 PAGES = {"python.md": FOR_PROGRAMS, "front-ends.md": FOR_FRONT_ENDS}
+INTRODUCTIONS = {
+    **dict.fromkeys(
+        ("Functions", "Choices"), "An argument that is not described is as in [`upscale`](python.md#upscale)."
+    ),
+    "Errors": "All are subclasses of `OseDiffError`.",
+}
+SETTINGS = tuple(
+    getattr(osediff_video, name) for name in ("UpscaleOptions", "AsPublished", "VideoOptions", "Encoding", "Task")
+)
 MEMBERS = {
     "Upscaler": ("__call__",), "OptionSpec": ("parse", "words"), "Result": ("complete",), "Progress": ("fps", "eta_s"),
     "Stage": ("run", "output", "running", "options", "name"), "Format": ("size",),
@@ -51,13 +61,27 @@ CONSTRUCTED = ("Restorer", "Runner", "ModelCache")
 """Classes that are no dataclasses, and whose constructor is public."""
 NAMES = r"\w+(?:, \w+)*"
 """What a line of a docstring explains."""
+AS_IN_UPSCALE = "as in `upscale`."
+PER_SCENE = " Can be set per scene."
+FOR_OUR_CODE = {
+    "VideoPlan": (
+        "sources", "overwrite", "encoding", "restart", "stages", "model_size", "recording", "kept_names",
+        "scale, split", "is_private",
+    ),
+    "VideoOptions": ("from_preset",),
+    "Frame": ("pixels", "original", "damage", "boundary", "settings_index"),
+    "Progress": ("startup_s", "planned_s", "writing_s"),
+    "Damage": ("is_image", "defaults", "is_cascade", "keeps_size"),
+    "RestoreItem": ("is_named", "followed"),
+}  # fmt: skip
+"""Fields that are of no use to a caller."""
 
 
 def reference(page: str) -> str:
     """Return the generated half of a page: its public names, by group."""
     lines = []
     for title, names in PAGES[page].items():
-        lines += [f"## {title}", ""]
+        lines += [f"## {title}", "", *([INTRODUCTIONS[title], ""] if title in INTRODUCTIONS else [])]
         for name in names:
             lines += [f"### `{name}`", "", *described(name)]
     return "\n".join(lines).rstrip() + "\n"
@@ -82,10 +106,11 @@ def described(name: str) -> list[str]:
         return [*signature(name, vars(thing)["__init__"]), *documented(thing), *members(thing)]
     if is_dataclass(thing):
         defaults = {field.name: default_of(thing, field.name) for field in fields(thing)}
-        return [*documented(thing, defaults), *members(thing)]
+        are_given = issubclass(thing, SETTINGS)  # the defaults of a result tell its reader nothing
+        return [*documented(thing, defaults if are_given else None), *members(thing)]
     if issubclass(thing, Exception):
         base = thing.__bases__[0].__name__
-        return [f"Subclass of `{base}`.", "", *documented(thing)]
+        return [*([] if base in ("Exception", "OseDiffError") else [f"Subclass of `{base}`.", ""]), *documented(thing)]
     assert name == "Upscaler", name
     return [*first_sentence(thing), "Made by [`load_upscaler`](#load_upscaler).", "", *members(thing)]
 
@@ -109,19 +134,22 @@ def signature(name: str, function: object) -> list[str]:
     assert isinstance(node, ast.FunctionDef)
     given = node.args
     plain = [argument for argument in given.args if argument.arg != "self"]
-    lines = with_defaults(plain, given.defaults)
-    lines += ["*,", *with_defaults(given.kwonlyargs, given.kw_defaults)] if given.kwonlyargs else []
+    shared = re.findall(rf"^({NAMES}): {re.escape(AS_IN_UPSCALE)}$", inspect.getdoc(function) or "", re.MULTILINE)
+    known = ", ".join(shared).split(", ")
+    lines = with_defaults(plain, given.defaults, known)
+    lines += ["*,", *with_defaults(given.kwonlyargs, given.kw_defaults, known)] if given.kwonlyargs else []
     returned = ast.unparse(node.returns) if node.returns else "None"
     return ["```text", f"{name}(", *(f"    {line}" for line in lines), f") -> {returned}", "```", ""]
 
 
-def with_defaults(arguments: list[ast.arg], defaults: list[ast.expr | None] | list[ast.expr]) -> list[str]:
-    """Return one line for each argument; the defaults are those of the last ones."""
+def with_defaults(arguments: list[ast.arg], defaults: Sequence[ast.expr | None], known: list[str]) -> list[str]:
+    """Return one line for each argument; the defaults are those of the last ones. known: need no type."""
     padded = [None] * (len(arguments) - len(defaults)) + list(defaults)
-    return [
-        f"{ast.unparse(argument)}{f' = {ast.unparse(default)}' if default else ''},"
-        for argument, default in zip(arguments, padded, strict=True)
-    ]
+    lines = []
+    for argument, default in zip(arguments, padded, strict=True):
+        start, equals = (argument.arg, "=") if argument.arg in known else (ast.unparse(argument), " = ")
+        lines.append(f"{start}{equals}{ast.unparse(default)}," if default else f"{start},")
+    return lines
 
 
 def default_of(owner: type, name: str) -> str | None:
@@ -145,11 +173,18 @@ def documented(thing: object, defaults: dict[str, str | None] | None = None) -> 
             for paragraph in re.split(r"\n(?=Raises |Returns |Yields )", block):
                 lines += [" ".join(paragraph.split()), ""]
             continue
+        items = [(name, " ".join(text.split())) for name, text in items]
+        hidden = FOR_OUR_CODE.get(getattr(thing, "__name__", ""), ())
         for name, text in items:
+            if name in hidden or text == AS_IN_UPSCALE:
+                continue
             default = (defaults or {}).get(name)
-            output = f" (default `{default}`)" if default is not None else ""
-            lines.append(f"- `{name.replace(', ', '`, `')}`{output}: {' '.join(text.split())}")
+            is_told = default is None or (default == "None" and "None: " in text)
+            output = "" if is_told else f" (default `{default}`)"
+            lines.append(f"- `{name.replace(', ', '`, `')}`{output}: {text.removesuffix(PER_SCENE)}")
         lines.append("")
+        if per_scene := [f"`{name}`" for name, text in items if text.endswith(PER_SCENE)]:
+            lines += [f"`shots` can set these for each scene: {', '.join(per_scene)}.", ""]
     return lines
 
 

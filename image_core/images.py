@@ -150,12 +150,3 @@ def crop(tensor: "Tensor", height: int, width: int) -> "Tensor":
 
 def compute_luma(image: NDArray[Any]) -> NDArray[np.float32]:
     return LUMA[0] * image[..., 0] + LUMA[1] * image[..., 1] + LUMA[2] * image[..., 2]
-
-
-def grey_as(source: ImageArray, result: ImageArray) -> ImageArray:
-    """Return the luma of an RGB result in all channels where the source is exactly grey, else the result."""
-    if not (np.array_equal(source[..., 0], source[..., 1]) and np.array_equal(source[..., 1], source[..., 2])):
-        return result
-    luma = np.rint(result @ LUMA).astype(result.dtype)
-    grey: ImageArray = np.repeat(luma[..., None], 3, 2)
-    return grey

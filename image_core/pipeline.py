@@ -1,5 +1,6 @@
 """Offer the one-step models with the habits of a diffusers pipeline."""
 
+import hashlib
 import os
 from collections.abc import Sequence
 from dataclasses import replace
@@ -7,20 +8,25 @@ from functools import cached_property
 from importlib import import_module
 from itertools import groupby
 from pathlib import Path
-from typing import Any, NamedTuple, Self, cast
+from typing import Any, Literal, NamedTuple, Self, TypedDict, Unpack, cast, overload
 
+import numpy as np
 import torch
+from numpy.typing import NDArray
+from PIL import Image
 from torch import Tensor
 
+from image_core.arrays.color import grey_as
 from image_core.bundle import Bundle, verify_bundle
 from image_core.device.choice import choose_device_name
 from image_core.device.transfer import download_images, upload_images
 from image_core.errors import CheckpointError
-from image_core.images import ImageArray, grey_as, scaled_size
+from image_core.images import ImageArray, scaled_size
 from image_core.models.catalogue import find_model
+from image_core.models.identity import weights_digest
 from image_core.models.save_generator import save_generator
 from image_core.options.upscale import ColorFix, UpscaleOptions
-from image_core.pipeline_images import OutputType, check_output_type, convert_inputs, convert_outputs
+from image_core.pipeline_images import OutputType, check_generator, check_output_type, convert_inputs, convert_outputs
 from image_core.prompts.embedding import Prompts
 from image_core.step import Conditioning
 from image_core.upscalers.interface import Request, Upscaler
@@ -30,13 +36,29 @@ from image_core.upscalers.restored import RestoredUpscaler, find_one_step
 DTYPES = (torch.float32, torch.float16, torch.bfloat16)
 
 
-class OSEDiffPipelineOutput(NamedTuple):
+type Prompt = str | Sequence[str] | None
+type Generators = torch.Generator | Sequence[torch.Generator] | None
+
+
+class CallSettings(TypedDict, total=False):
+    """Name, for type checkers, the arguments of a call that do not change the type of its result."""
+
+    scale: float | None
+    strength: float
+    fidelity: float
+    negative_prompt: str | None
+    guidance_scale: float
+    color_fix: ColorFix
+    generator: Generators
+
+
+class OSEDiffPipelineOutput[Images](NamedTuple):
     """Hold the results: a list of PIL images, an array (B, H, W, 3), or a tensor (B, 3, H, W); floats are 0 to 1.
 
     For `output_type="latent"`, the tensor is what `generator.decode` takes, (B, C, H / 8, W / 8).
     """
 
-    images: Any
+    images: Images
 
 
 class OSEDiffPipeline:
@@ -86,9 +108,14 @@ class OSEDiffPipeline:
     def save_pretrained(self, folder: str | os.PathLike[str]) -> None:
         """Write the model with its present weights, for `from_pretrained` and `--model`. LoRA stays merged.
 
-        Raises OutputError if the folder holds anything.
+        An earlier save of the same model is replaced. Raises OutputError for any other folder that is not empty.
         """
-        save_generator(self.generator, self.bundle, Path(folder))
+        saved = save_generator(self.generator, self.bundle, Path(folder))
+        if saved.path.resolve() == self.bundle.path.resolve():
+            self.bundle = saved
+
+    def __getstate__(self) -> dict[str, Any]:
+        return {name: value for name, value in vars(self).items() if name != "upscaler"}
 
     def to(self, device: torch.device | str | torch.dtype | None = None, dtype: torch.dtype | None = None) -> Self:
         """Move or cast the model in place. Layers that need float32 keep it. Raises ModelNotFoundError."""
@@ -108,6 +135,12 @@ class OSEDiffPipeline:
         """Return the upscaler around `generator`, with tiling, prompts and colour fix."""
         options = UpscaleOptions(self.bundle.config.scale)
         return load_bundle(self.bundle, options, device=self.device, dtype=self.dtype, module=self.generator)
+
+    def make_upscaler(self) -> Upscaler:
+        """Return `upscaler` under the identity of the present weights, so that no job resumes with other ones."""
+        upscaler = self.upscaler.with_options(self.upscaler.options)
+        upscaler.identity = upscaler.identity.replace(weights_digest(self.bundle), sum_weights(self.generator))
+        return upscaler
 
     def encode_prompt(self, prompt: str | None = None) -> Tensor:
         """Return the embedding for `generator`, (1, L, D). None is the model's own prompt. Raises CheckpointError."""
@@ -142,10 +175,27 @@ class OSEDiffPipeline:
         conditioning = Conditioning(embedding, strength, model.negative, options.guidance, options.fidelity)
         return cast(Tensor, self.generator.restore_latent(self.generator.encode(upsampled), conditioning))
 
+    @overload
+    def __call__(
+        self, image: Any, prompt: Prompt = ..., *, output_type: Literal["pil"] = ..., **settings: Unpack[CallSettings]
+    ) -> OSEDiffPipelineOutput[list[Image.Image]]: ...
+    @overload
+    def __call__(
+        self, image: Any, prompt: Prompt = ..., *, output_type: Literal["np"], **settings: Unpack[CallSettings]
+    ) -> OSEDiffPipelineOutput[NDArray[np.float32]]: ...
+    @overload
     def __call__(
         self,
         image: Any,
-        prompt: str | Sequence[str] | None = None,
+        prompt: Prompt = ...,
+        *,
+        output_type: Literal["pt", "latent"],
+        **settings: Unpack[CallSettings],
+    ) -> OSEDiffPipelineOutput[Tensor]: ...
+    def __call__(
+        self,
+        image: Any,
+        prompt: Prompt = None,
         *,
         scale: float | None = None,
         strength: float = 1.0,
@@ -154,19 +204,22 @@ class OSEDiffPipeline:
         guidance_scale: float = 1.0,
         color_fix: ColorFix = "auto",
         output_type: OutputType = "pil",
-    ) -> OSEDiffPipelineOutput:
+        generator: Generators = None,
+    ) -> OSEDiffPipelineOutput[Any]:
         """Upscale images, without gradients.
 
         image: a PIL image, an array (H, W, 3) or a tensor (3, H, W), or a batch or list of them. Floats are 0 to 1.
         prompt: one for all images, or one for each. It replaces the tags of a model with a tagger.
         scale: None is the model's own factor.
         output_type: "pil", "np", "pt" or "latent".
+        generator: as in diffusers. The step draws no noise, so every seed gives the same result.
 
         The other arguments are those of `UpscaleOptions`. Raises TypeError or ValueError for a wrong argument,
         CheckpointError for one that the model lacks.
         """
         images = convert_inputs(image)
         check_output_type(output_type, images)
+        check_generator(generator)
         prompts = [prompt] * len(images) if prompt is None or isinstance(prompt, str) else list(prompt)
         if len(prompts) != len(images):
             raise ValueError(f"got {len(prompts)} prompts for {len(images)} images; expected one, or one for each")
@@ -186,8 +239,15 @@ class OSEDiffPipeline:
         for (text, *_), batch in groupby(pairs, lambda pair: (pair[0], pair[1].shape, pair[1].dtype)):
             requests = [Request(source, deep=output_type != "pil") for _, source in batch]
             upscaler = self.upscaler.with_options(replace(options, prompt=text))
-            results += [prediction.array() for prediction in upscaler.predict(requests)]
+            results += [prediction.download().image for prediction in upscaler.predict(requests)]
         return OSEDiffPipelineOutput(convert_outputs(list(map(grey_as, images, results)), output_type, self.device))
+
+
+def sum_weights(module: torch.nn.Module) -> str:
+    """Return a hash of the sums of the weights' bits, which are exact and need no download."""
+    bits = (weight.detach().view(getattr(torch, f"int{8 * weight.itemsize}")) for weight in module.parameters())
+    sums = torch.stack([one.sum(dtype=torch.int64) for one in bits])
+    return hashlib.sha256(str(sums.tolist()).encode()).hexdigest()[:16]
 
 
 def check_dtype(dtype: torch.dtype) -> torch.dtype:

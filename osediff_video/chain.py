@@ -125,7 +125,9 @@ def build_restore(plan: VideoPlan, scenes: SceneOverrides) -> Restore | None:
     if compact is None or (options.realtime and model.has_detail):  # a live model restores within its own deadline
         return None
     size = get_start_size(source.size, plan.upscaled_size) if model.has_detail else plan.upscaled_size
-    return (LiveRestore if options.realtime else Restore)(compact, scenes, source, size, plan.encoder.siting)
+    if options.realtime:
+        return LiveRestore(compact, scenes, source, size, plan.encoder.siting)
+    return Restore(compact, scenes, source, size, plan.encoder.siting, plan.waits.next_frame)
 
 
 def build_detail(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts | None) -> list[Stage]:
@@ -141,7 +143,7 @@ def build_detail(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts 
         stages.append(LatentBlend(scenes, uses_flow=not is_filtered))
     if not is_filtered:
         return [*stages, Carry(anchors.interval, size)] if anchors.interval > 1 else stages
-    if options.realtime:
+    if options.realtime or not (plan.waits.key_frame or anchors.interval > 1):
         return [*stages, LiveFilter(scenes)]
     links = LinkFrames(source, size, uses_flow=options.flow != "dis")
     return [links, *stages, TemporalFilter(scenes, anchors.interval)]
@@ -161,7 +163,7 @@ def build_pipeline(plan: VideoPlan, model: Upscaler, job: Job | None = None) -> 
     if model.estimator and plan.upscaled_size == plan.source_format.size:  # --size counts as --scale 1 for auto
         model = model.with_options(replace(model.options, scale=1))
     needs_cuts = bool(plan.stages) or (model.estimator is not None and not options.realtime)
-    scenes = Scenes(options, known, model.report, needs_cuts or isinstance(model, ClipUpscaler))
+    scenes = Scenes(options, known, model.report, needs_cuts or isinstance(model, ClipUpscaler), plan.waits.cut_frames)
     overrides = SceneOverrides(scenes.shots, options, model)
     scenes.marks_cuts |= overrides.needs_cuts
     stages = list_stages(plan, overrides, prepare_prompts(plan, model, scenes, job))

@@ -5,7 +5,7 @@ import threading
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
 from concurrent.futures import CancelledError, Executor, Future, ThreadPoolExecutor
-from contextvars import ContextVar
+from contextvars import ContextVar, copy_context
 from itertools import islice
 
 from image_core.errors import MediaError
@@ -19,6 +19,8 @@ WATCH_INTERVAL_S = 1.0
 _STOPS: ContextVar[tuple[threading.Event, ...]] = ContextVar("stops", default=())
 """One event for each reader that waits for this thread, directly or through other threads."""
 
+_IN_STEP = ContextVar("in_step", default=False)
+
 
 class StageHangsError(MediaError):
     """Report that a stage shows no sign of life; its thread is left behind."""
@@ -31,6 +33,22 @@ class _End:
         self.error = error
 
 
+def run_in_step[T](items: Generator[T]) -> Generator[T]:
+    """Yield `items`, during which the functions below compute nothing in advance, and start no thread."""
+    context = copy_context()
+    context.run(_IN_STEP.set, True)
+    try:
+        while not isinstance(item := context.run(next, items, _End(None)), _End):
+            yield item
+    finally:
+        context.run(items.close)
+
+
+def is_in_step() -> bool:
+    """Return whether the caller must not read more frames than it needs for its next result."""
+    return _IN_STEP.get()
+
+
 def prefetch[T](items: Iterable[T], depth: int, watch: Callable[[], None] = lambda: None) -> Generator[T]:
     """Yield `items` in order while a thread computes up to `depth` of them in advance.
 
@@ -38,6 +56,9 @@ def prefetch[T](items: Iterable[T], depth: int, watch: Callable[[], None] = lamb
     at its next item and the stage's `finally` blocks run before this generator is closed. watch: called every second
     while the reader waits; it may raise StageHangsError. The thread's activity is reported as often.
     """
+    if is_in_step():
+        yield from items
+        return
     ready: queue.Queue[T | _End] = queue.Queue(depth)
     stopped = threading.Event()
     stops = (*_STOPS.get(), stopped)
@@ -94,7 +115,7 @@ def parallel_map[S, T](items: Iterable[S], work: Callable[[S], T], count: int) -
 
     With 1 no thread is started. An exception of an item or its work is raised here, after those before it.
     """
-    if count == 1:
+    if count == 1 or is_in_step():
         yield from map(work, items)
         return
     pool = ThreadPoolExecutor(count)
@@ -107,6 +128,9 @@ def parallel_map[S, T](items: Iterable[S], work: Callable[[S], T], count: int) -
 
 def map_ahead[S, T](items: Iterable[S], work: Callable[[S], T]) -> Generator[T]:
     """Yield `work` of every item, in order. A thread does it while the reader's own thread gets the next item."""
+    if is_in_step():
+        yield from map(work, items)
+        return
     pool = ThreadPoolExecutor(1)
     try:
         for future, _ in look_ahead(submit_items(items, work, pool), 1):

@@ -7,11 +7,13 @@ from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
 
+import numpy as np
+
 from image_core.errors import OseDiffError, StageError
 from image_core.images import ImageArray, with_depth
 from osediff_video.stage import Dropped, Format, Stage, compute_output_format
 from osediff_video.types import Frame
-from osediff_video.types.frame import SpreadCaptions
+from osediff_video.types.frame import SpreadCaptions, reduce_depth
 
 NEVER = sys.maxsize // 2
 """A frame number that no video reaches."""
@@ -214,4 +216,6 @@ def filter_image(source: ImageArray, result: ImageArray, stages: Sequence[Stage]
             raise StageError(f"the stage {stage.name} changes the frame rate, which an image has not")
         with stage.running():
             (frame,) = Driver(Link(stage, Span(0, 1, 1), current), iter([frame])).results()
-    return with_depth(frame.image, result.dtype)
+    if result.itemsize == 1:
+        return reduce_depth(frame.rgb)
+    return frame.rgb if frame.rgb.itemsize == 2 else with_depth(frame.image, np.uint16)

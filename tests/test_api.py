@@ -124,11 +124,11 @@ def test_the_library_refuses_what_the_command_refuses(tmp_path, lite):
         (ModelNotFoundError, lambda: upscale(source, model="nonsense")),
         (ModelNotFoundError, lambda: upscale(source, model="lite", device="nonsense")),
         (ValueError, lambda: upscale(source, model="lite", precision="fp8")),
-        (ValueError, lambda: upscale(source, model=lite, options=UpscaleOptions())),
+        (ValueError, lambda: upscale(source, model=lite, options=UpscaleOptions(lora_scale=0.5))),
         (ImageError, lambda: upscale_image(tmp_path / "none.png", model=lite)),
         (OutputError, lambda: upscale_image(tmp_path / "in.png", tmp_path / "in.png", model=lite, overwrite=True)),
         (OutputError, lambda: upscale_image(tmp_path / "in.png", tmp_path / "out", model=lite)),
-        (MediaError, lambda: upscale_image(np.zeros((8, 8), float), model=lite)),
+        (MediaError, lambda: upscale_image(np.full((8, 8), 255.0), model=lite)),
         (MediaError, lambda: upscale_frames([], model=lite)),
     ):
         with pytest.raises(error) as caught:

@@ -147,6 +147,12 @@ from osediff_video import UpscaleOptions, VideoOptions, upscale, upscale_image
 upscale("in.mp4", model=Path("mine"), size=1080, video=VideoOptions(start_s=1.5, end_s="1:00", fps=24))
 upscale_image("in.png", strict=True).name
 upscale_image(np.zeros((8, 8, 3), np.uint8), device="cpu", options=UpscaleOptions(faces=True)).shape
+import torch
+from osediff_video import OSEDiffPipeline, upscale_frames
+upscale_image(torch.zeros(3, 8, 8)).is_cuda, upscale_image(b"").hex(), upscale_frames(torch.zeros(1, 3, 8, 8)).is_cuda
+pipe = OSEDiffPipeline.from_pretrained("lite")
+pipe([]).images[0].save("a.png"), pipe([], output_type="pt", scale=2).images.is_cuda
+pipe([], output_type="np").images.is_cuda  # type: ignore[attr-defined]
 VideoOptions(start_s=[])  # type: ignore[arg-type]
 """
 

@@ -89,7 +89,7 @@ def test_a_pil_image_keeps_its_profile_and_orientation(model):
     assert (result.size, result.info["icc_profile"], result.getexif()[0x112]) == ((48, 32), profile, 6)
 
 
-@pytest.mark.parametrize("array", [RGB / 255, RGB.transpose(2, 0, 1), RGB[None], RGB[:0]], ids=np.shape)
+@pytest.mark.parametrize("array", [RGB.transpose(2, 0, 1), RGB[None, None], RGB[:0]], ids=np.shape)
 def test_other_arrays_are_refused_with_what_is_taken(model, array):
     with pytest.raises(MediaError, match=r"^source: has shape .* RGBA"):
         upscale_image(array, model=model)

@@ -333,8 +333,9 @@ def test_python_snippets_run_and_print_what_their_comments_say(path, tmp_path):
     write_video(tmp_path / "samples" / "clip.mp4", [512 * n for n in range(5)], size=(48, 64))  # soon upscaled
     for block in blocks(read(path), "python"):
         environment = {"PYTHONPATH": str(ROOT), "PATH": "", "HOME": str(tmp_path)}
+        (tmp_path / "snippet.py").write_text(block, encoding="utf-8")  # spawned workers import it
         outcome = subprocess.run(
-            [sys.executable, "-c", block], cwd=tmp_path, env=environment, capture_output=True, check=False, text=True
+            [sys.executable, "snippet.py"], cwd=tmp_path, env=environment, capture_output=True, check=False, text=True
         )
         assert outcome.returncode == 0, outcome.stderr
         for expected in re.findall(r"^ *print\(.*\)  # (.+)$", block, re.MULTILINE):

@@ -33,7 +33,7 @@ def video(tmp_path):
 
 def test_every_example_is_run_here():
     assert {path.stem for path in (ROOT / "examples").glob("*.py")} == {
-        "image", "video", "frames", "shots", "space",
+        "image", "video", "frames", "shots", "space", "server",  # the last one in test_api_service.py
     }  # fmt: skip
 
 

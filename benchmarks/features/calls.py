@@ -4,7 +4,8 @@ Each function imports what it needs, since that is part of the time.
 """
 
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from importlib import import_module
 from pathlib import Path
 from typing import Any
 
@@ -34,6 +35,72 @@ def upscale_frames() -> None:
 
     for _ in upscale_frames(read_frames(), scale=2):
         pass
+
+
+def read_tensors() -> Iterator[Any]:
+    import torch
+
+    return (torch.from_numpy(array).permute(2, 0, 1) for array in read_frames())
+
+
+def upscale_arrays() -> None:
+    """Import torch as a program with tensors does, so that only the kind of frame differs from `upscale_tensors`."""
+    import_module("torch")
+    upscale_frames()
+
+
+def upscale_tensors() -> None:
+    from osediff_video import upscale_frames
+
+    for _ in upscale_frames(read_tensors(), scale=2):
+        pass
+
+
+def upscale_floats() -> None:
+    from osediff_video import upscale_frames
+
+    for _ in upscale_frames((tensor / 255 for tensor in read_tensors()), scale=2):
+        pass
+
+
+def upscale_av_frames() -> None:
+    import av
+
+    from osediff_video import upscale_frames
+
+    with av.open("clip.mp4") as container:
+        for _ in upscale_frames(container.decode(video=0), scale=2):
+            pass
+
+
+def upscale_live() -> None:
+    from osediff_video import upscale_frames
+
+    for _ in upscale_frames(read_frames(), scale=2, max_delay_frames=2):
+        pass
+
+
+def upscale_each(images: Iterable[Any]) -> None:
+    from osediff_video import load_upscaler, upscale_image
+
+    import_module("torch")
+    model = load_upscaler("lite-x2")
+    for image in images:
+        upscale_image(image, model=model)
+
+
+def upscale_each_array() -> None:
+    upscale_each(read_frames())
+
+
+def upscale_each_tensor() -> None:
+    upscale_each(read_tensors())
+
+
+def upscale_bytes() -> None:
+    from osediff_video import upscale_image
+
+    upscale_image(Path("photo.jpg").read_bytes(), scale=2)
 
 
 def upscale_image() -> None:

@@ -11,9 +11,10 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
 
-from image_core.arrays.expression import Filter, read_plane
+from image_core.arrays.expression import Filter, read_plane, sum_weighted
 from image_core.arrays.filters import make_centred_filter
-from image_core.arrays.placement import get_device, get_namespace, move, to_host
+from image_core.arrays.placement import get_device, get_namespace, move, split_channels, stack, to_host
+from image_core.images import LUMA, ImageArray
 from image_core.step import Array
 
 Floats = NDArray[np.float32]
@@ -155,3 +156,10 @@ def make_binomial_filter(samples: int, step: int) -> Filter:
 
 def resize_bilinear(plane: Floats, height: int, width: int) -> Floats:
     return np.asarray(Image.fromarray(plane).resize((width, height), Image.Resampling.BILINEAR))
+
+
+def grey_as(source: ImageArray, result: ImageArray) -> ImageArray:
+    """Return the luma of an RGB result in all channels where the source is exactly grey, else the result."""
+    if not (np.array_equal(source[..., 0], source[..., 1]) and np.array_equal(source[..., 1], source[..., 2])):
+        return result
+    return stack(3 * [sum_weighted(split_channels(result), LUMA).compute(8 * result.itemsize)], -1)

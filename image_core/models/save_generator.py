@@ -10,10 +10,12 @@ import torch
 from safetensors.torch import save_file
 from torch import Tensor, nn
 
-from image_core.bundle import LIGHT_UNET, Bundle, new_bundle, write_config
+from image_core.bundle import LIGHT_UNET, Bundle, new_bundle, read_bundle, write_config
+from image_core.errors import OseDiffError, OutputError
 from image_core.generator import Generator
 from image_core.lora import LoraWeights, merged
 from image_core.models.load_generator import read_lora
+from image_core.storage.permissions import staging_folder
 from image_core.storage.tensors import TensorFile
 
 MERGED_ADAPTERS = "lora.unet.safetensors", "lora.vae.safetensors"
@@ -21,10 +23,40 @@ DETAIL_ADAPTERS = "lora.detail.safetensors"
 
 
 def save_generator(generator: nn.Module, source: Bundle, folder: Path) -> Bundle:
-    """Write a folder that is new or empty. Raises OutputError."""
+    """Write a folder that is new or empty, or holds an earlier save of the same model. Raises OutputError."""
+    name = folder.resolve().name
+    earlier = find_earlier_save(source, folder)
+    if earlier is None:
+        with suppress(OSError):  # what is still there then is refused
+            folder.rmdir()
+        return write_generator(generator, source, folder, name)
+    try:
+        with staging_folder(folder) as staging:
+            saved = write_generator(generator, source, staging / "new", name)
+            for file in (*saved.config.files, "bundle.json"):  # the user's other files stay
+                (folder / file).parent.mkdir(exist_ok=True)
+                (saved.path / file).replace(folder / file)
+        for file in earlier.config.files.keys() & MERGED_ADAPTERS:
+            (folder / file).unlink()
+    except OSError as error:
+        raise OutputError(f"{folder}: the model cannot be written: {error}") from error
+    return Bundle(folder, saved.config)
+
+
+def find_earlier_save(source: Bundle, folder: Path) -> Bundle | None:
+    """Return the bundle in a folder if it differs from the source only in its name and its weights."""
+    try:
+        found = read_bundle(folder)
+    except OseDiffError:
+        return None
+    own = source.config
+    has_same_files = found.config.files.keys() - MERGED_ADAPTERS == own.files.keys() - MERGED_ADAPTERS
+    is_same = replace(found.config, name=own.name, files=own.files, networks=own.networks) == own
+    return found if has_same_files and is_same else None
+
+
+def write_generator(generator: nn.Module, source: Bundle, folder: Path, model_name: str) -> Bundle:
     networks = {f"{name}.safetensors": module for name, module in list_networks(generator, source).items()}
-    with suppress(OSError):  # what is still there then is refused
-        folder.rmdir()
     with new_bundle(folder) as part:
         for name in source.config.files.keys() - MERGED_ADAPTERS:
             (part / name).parent.mkdir(parents=True, exist_ok=True)
@@ -32,7 +64,7 @@ def save_generator(generator: nn.Module, source: Bundle, folder: Path) -> Bundle
                 save_file(collect_tensors(networks[name], source, name), part / name)
             else:
                 shutil.copyfile(source.file(name), part / name)
-        config = write_config(part, replace(source.config, name=folder.resolve().name))
+        config = write_config(part, replace(source.config, name=model_name))
     return Bundle(folder, config)
 
 

@@ -1,6 +1,7 @@
 """Choose between the one-step model and the compact model by the upscale factor: `--model auto`."""
 
 import math
+import threading
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
@@ -20,13 +21,16 @@ class Candidates:
     load: Callable[[str, UpscaleOptions], tuple[Upscaler, str]]
     loaded: dict[str, Upscaler] = field(default_factory=dict)
     announcements: dict[str, str] = field(default_factory=dict)
+    lock: threading.Lock = field(default_factory=threading.Lock)
 
     def choose(self, options: UpscaleOptions, factor: float, announce: bool) -> Upscaler:
         name = choose_between(self.one_step, self.compact, factor, options, self.precision)
-        if name not in self.loaded:
-            self.loaded[name], self.announcements[name] = self.load(name, options)
-        if announce and name in self.announcements:
-            self.loaded[name].report(self.announcements.pop(name))
+        with self.lock:
+            if name not in self.loaded:
+                self.loaded[name], self.announcements[name] = self.load(name, options)
+            announcement = self.announcements.pop(name, None) if announce else None
+        if announcement:
+            self.loaded[name].report(announcement)
         return self.loaded[name].with_options(options)
 
 
@@ -47,13 +51,11 @@ class AutoUpscaler(Upscaler):
 
     def with_options(self, options: UpscaleOptions) -> Upscaler:
         other = AutoUpscaler(self.candidates, options, any_factor=True)
-        other.progress = self.progress
-        return other
+        other.reload = self.reload
+        return other.with_callbacks(self.report, self.progress)
 
     def for_factor(self, factor: float) -> Upscaler:
-        chosen = self.candidates.choose(self.options, factor, announce=True)
-        chosen.progress = self.progress
-        return chosen
+        return self.candidates.choose(self.options, factor, announce=True).with_callbacks(self.report, self.progress)
 
     def require_latent(self, feature: str) -> Upscaler:
         return self.for_factor(math.inf).require_latent(feature)

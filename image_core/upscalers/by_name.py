@@ -21,14 +21,14 @@ from image_core.upscalers.auto import AutoUpscaler, Candidates
 from image_core.upscalers.chained import AddedDetail
 from image_core.upscalers.choice import Choice, automatic_models, choose_model, runs_on_vulkan
 from image_core.upscalers.compact import CompactUpscaler
-from image_core.upscalers.interface import TorchModel, Upscaler
+from image_core.upscalers.interface import PipelineModel, TorchModel, Upscaler
 from image_core.upscalers.load import load_bundle
 from image_core.upscalers.restored import strip_restoration_options
 
 
 @check_arguments
 def load_upscaler(
-    model: AnyPath | TorchModel = "auto",
+    model: AnyPath | TorchModel | PipelineModel = "auto",
     options: UpscaleOptions | None = None,
     *,
     device: str = "auto",
@@ -43,26 +43,29 @@ def load_upscaler(
         ONNX). "auto", which is "standard", is sd21 where it is installed and has a GPU, else lite-x2 up to a factor
         of 3 and lite above. "auto-crisp" never takes sd21, and "auto-faithful" takes the faithful models.
         An `nn.Module` or a descriptor of spandrel is copied, and runs on torch at its own scale unless one is set. It
-        maps (1, 3, H, W) in 0 to 1 to the same, a whole number of times as large.
-    options: settings for each image. Without them the scale is the model's; with them it is theirs, 4 unless set, so
-        write `UpscaleOptions(scale=2, strength=0.9)` for an x2 model.
-    device: as in `upscale`.
-    precision: as in `upscale`.
-    engine: as in `upscale`.
-    report: called with messages about the model and memory fallbacks.
+        maps (1, 3, H, W) in 0 to 1 to the same, a whole number of times as large. An `OSEDiffPipeline` runs with its
+        present weights, device and precision.
+    options, device, precision, engine, report: as in `upscale`.
     any_factor: a size will be given in place of the scale, so an automatic name reports its model at the first use.
 
-    Returns an upscaler: `upscaler([image, ...])` upscales arrays, `upscale(source, model=upscaler)` a video.
-    Raises ModelNotFoundError for a model or device that is not here, CheckpointError for damaged weights, TypeError or
-    ValueError for a wrong argument.
+    Raises ModelNotFoundError for a model or device that is not here, or CheckpointError for damaged weights.
     """
     report = report or (lambda _: None)
+
+    def make_reloadable(upscaler: Upscaler, source: AnyPath | TorchModel | PipelineModel) -> Upscaler:
+        upscaler.reload = partial(load_upscaler, source, device=device, precision=precision, engine=engine)
+        return upscaler
+
+    if isinstance(model, PipelineModel):
+        own = model.make_upscaler().with_callbacks(report)
+        return make_reloadable(own if options is None else own.with_changes(options), model)
     if isinstance(model, TorchModel):
         from image_core.upscalers.torch_module import ModuleUpscaler
 
         if engine not in ("auto", "torch"):
             raise ValueError(f"engine: a module runs only on torch, got {engine!r}")
-        return ModuleUpscaler(model, options, device, precision, report)
+        module = ModuleUpscaler(model, options, device, precision, report)
+        return make_reloadable(module, module.network)
     model = str(model)
     given = options or UpscaleOptions()
     if given.compile and engine == "auto":
@@ -80,7 +83,7 @@ def load_upscaler(
             "precision": precision,
             "engine": engine,
         }
-        return upscaler, announcement
+        return make_reloadable(upscaler, name), announcement
 
     def load_parts(name: str, settings: UpscaleOptions | None) -> tuple[Upscaler, str]:
         choice = choose_model(name, device, precision, report_once, engine)
@@ -108,7 +111,9 @@ def load_upscaler(
         return upscaler, announcement
 
     if (pair := automatic_models(model, device)) is not None:
-        return AutoUpscaler(Candidates(model, pair[1], precision, load_named), given, any_factor)
+        return make_reloadable(
+            AutoUpscaler(Candidates(model, pair[1], precision, load_named), given, any_factor), model
+        )
     upscaler, announcement = load_named(model, options)
     report(announcement)
     return upscaler

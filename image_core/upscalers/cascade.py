@@ -10,8 +10,9 @@ from image_core.options.controls import CALIBRATIONS, given_controls
 from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.arrays import pull_back, quantize, upsample
 from image_core.upscalers.compact import CompactUpscaler
-from image_core.upscalers.interface import BlendProfile, Prediction, Request, Size, Upscaler
+from image_core.upscalers.interface import Prediction, Request, Size, Upscaler
 from image_core.upscalers.restored import RestoredUpscaler, strip_restoration_options
+from image_core.upscalers.traits import BlendProfile
 
 LEAST_SHARE = 0.2
 

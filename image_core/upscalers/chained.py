@@ -14,8 +14,9 @@ from image_core.upscalers.added_detail import add_detail, make_guide, weigh_deta
 from image_core.upscalers.arrays import restore_tones
 from image_core.upscalers.compact import CompactUpscaler
 from image_core.upscalers.faint_texture import find_texture, read_lumas
-from image_core.upscalers.interface import BlendProfile, Prediction, Request, Size, Upscaler
+from image_core.upscalers.interface import Prediction, Request, Size, Upscaler
 from image_core.upscalers.restored import RestoredUpscaler, strip_restoration_options
+from image_core.upscalers.traits import BlendProfile
 
 
 class AddedDetail(RestoredUpscaler):

@@ -12,7 +12,8 @@ from image_core.options.controls import USUAL_DENOISE, given_controls
 from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.grid import remove_grid
 from image_core.upscalers.image_network import upscale_batch
-from image_core.upscalers.interface import Batch, BlendProfile, Prediction, Upscaler
+from image_core.upscalers.interface import Batch, Prediction, Upscaler
+from image_core.upscalers.traits import BlendProfile
 
 BLEND_LIMIT_PER_SCALE, MOST_BLEND_LIMIT = 4, 8
 """Flicker grows with the share of pixels that a model invents. Measured by benchmarks/community_flicker.py."""

@@ -12,7 +12,8 @@ from image_core.networks.compact.photo_estimator import estimate_image_damage
 from image_core.networks.compact.weights import RESTORATION, read_estimator, read_weights
 from image_core.options.controls import Controls, chosen_controls, describe_repairs, given_controls, is_automatic
 from image_core.upscalers.compact_images import upscale_image
-from image_core.upscalers.interface import Batch, BlendProfile, Prediction, Upscaler
+from image_core.upscalers.interface import Batch, Prediction, Upscaler
+from image_core.upscalers.traits import BlendProfile
 
 BYTES_PER_PIXEL, RESTORATION_BYTES_PER_PIXEL = 120, 140
 """Peak memory for each pixel that the network writes."""
@@ -75,7 +76,8 @@ class CompactUpscaler(Upscaler):
             found = self.find_damage(request.image) if is_automatic(self.options) else None
             model = self.for_damage(found, is_image=True)
             double = partial(model.chosen_doubler, tile_px=batch.workload.tile_px)
-            predictions.append(Prediction(upscale_image(model, double, self.reach, request, batch.size)))
+            device = self.find_array_device(batch.size, batch.workload)
+            predictions.append(Prediction(upscale_image(model, double, self.reach, request, batch.size, device)))
         return predictions
 
     def find_damage(self, image: ImageArray) -> Controls | None:

@@ -1,98 +1,116 @@
 """Upscale single RGB images with the compact network, on any engine."""
 
-from collections.abc import Callable
-from typing import cast
+from collections.abc import Callable, Sequence
+from functools import lru_cache, partial
+from typing import Any
 
 import numpy as np
 
 from image_core.arrays.color import fix_plane_colors
-from image_core.arrays.expression import mix
-from image_core.arrays.filters import stretch
-from image_core.images import ImageArray, peak, resize_bicubic
+from image_core.arrays.expression import Expression, Filter, mix, read_plane, sum_weighted
+from image_core.arrays.filters import evaluate_cubic, make_shifting_filter, read_area_mean, read_bicubic, stretch
+from image_core.arrays.placement import Device, make_zeros, move, split_channels, stack
+from image_core.images import ImageArray, peak
 from image_core.networks.compact.doubler import Doubled, Floats, FrameInput
 from image_core.networks.compact.shape import BLACK, TO_YUV
 from image_core.networks.local_strength.degradation import map_strength
+from image_core.upscalers.arrays import resize_eight_bit
 from image_core.upscalers.interface import Request, Size, Upscaler
 
 STRIP_PX = 1 << 20
 """Source pixels that are doubled at once."""
 
-CUBIC = np.array([-9, 67, 225, -27], np.float32) / 256
-"""torch's bicubic filter, a quarter of a pixel before a sample."""
+TO_RGB = 255 * np.linalg.inv(TO_YUV)
 
 Double = Callable[[FrameInput], Doubled]
 
 
-def upscale_image(model: Upscaler, double: Double, reach: int, request: Request, size: Size) -> ImageArray:
-    """Double an image, resize it, and apply the strength and the colour fix. reach: of the network, in cells."""
-    image, options, unit = request.image, model.options, np.float32(peak(request.image) / 255)
-    plain = resize_bicubic(image, *size) if options.base_strength < 1 or model.adjusts_output else None
+def upscale_image(
+    model: Upscaler, double: Double, reach: int, request: Request, size: Size, device: Device = None
+) -> ImageArray:
+    """Double an image, resize it, and apply the strength and the colour fix.
+
+    reach: of the network, in cells. device: the GPU on which the result is made; None is the host.
+    """
+    image, options, unit = request.image, model.options, peak(request.image) / 255
+    is_adjusted = options.base_strength < 1 or model.adjusts_output
+    plain = resize_plainly(move(image, device), size) if is_adjusted else None
     share = map_strength(image, options)
     shares = stretch(share, size) if isinstance(share, np.ndarray) else share
     changes = list(zip(*request.color_stats, strict=True)) if request.color_stats else 3 * [(0.0, 1.0)]
-    result = cast(ImageArray, np.empty((*size, 3), image.dtype))
-    for channel, doubled in enumerate(double_in_strips(model, double, reach, image)):
-        plane = resize_bicubic(doubled, *size).clip(0, 255)
+    channels = []
+    for channel, doubled in enumerate(double_in_strips(model, double, reach, image, device)):
+        plane = read_bicubic(doubled, size).clip(0, 255)
         if plain is not None:
-            reference = plain[..., channel] / unit
-            plane = mix(reference, plane, shares).compute()
-            plane = fix_plane_colors(plane, reference, model.color_fix, options.keep_tones, changes[channel])
-        result[..., channel] = np.rint(plane.clip(0, 255) * unit)
-    return result
+            reference = (read_plane(plain[..., channel]) / unit).compute()
+            mixed = mix(reference, plane, shares).compute()
+            fixed = fix_plane_colors(mixed, reference, model.color_fix, options.keep_tones, changes[channel])
+            plane = read_plane(fixed)
+        channels.append((plane * unit).compute(8 * image.itemsize))
+    return stack(channels, -1)
 
 
-def double_in_strips(model: Upscaler, double: Double, reach: int, image: ImageArray) -> Floats:
+def resize_plainly(image: ImageArray, size: Size) -> ImageArray:
+    if peak(image) == 255:
+        return resize_eight_bit(image, size)
+    return read_bicubic(image, size).compute(16).reshape(*size, 3)
+
+
+def double_in_strips(model: Upscaler, double: Double, reach: int, image: ImageArray, device: Device) -> Floats:
     """Return (3, 2 H, 2 W) in 8-bit code values. The margins are so wide that there is no seam."""
     (height, width), margin = image.shape[:2], 2 * reach + 8
-    rows, result = max(8 * margin, STRIP_PX // width // 4 * 4), np.empty((3, 2 * height, 2 * width), np.float32)
+    rows = max(8 * margin, STRIP_PX // width // 4 * 4)
+    result = make_zeros((3, 2 * height, 2 * width), "float32", device)
     for top in range(0, height, rows):
         above = min(top, margin)
-        strip = to_code_values(image[top - above : top + rows + margin]).transpose(2, 0, 1)
-        doubled = double_strip(double, strip, model.restores, model.source_chroma)
-        result[:, 2 * top : 2 * (top + rows)] = doubled[:, 2 * above : 2 * (above + rows)]
+        strip = image[top - above : top + rows + margin]
+        padded = move(np.pad(strip, ((0, -len(strip) % 4), (0, -width % 4), (0, 0)), "edge"), device)
+        kept = slice(2 * above, 2 * min(above + rows, len(strip)))
+        for channel, plane in enumerate(double_strip(double, padded, model.restores, model.source_chroma)):
+            result[channel, 2 * top : 2 * (top + rows)] = plane.clip(0, 255).compute()[kept, : 2 * width]
         model.progress(min(1.0, (top + rows) / height))
     return result
 
 
-def double_strip(double: Double, rgb: Floats, restores: bool, source_chroma: float = 0.0) -> Floats:
-    """Double (3, H, W). Chroma is bicubic unless the network restores it: it reads 4:2:0, which has less of it."""
-    height, width = rgb.shape[1:]
-    padded, black = np.pad(rgb, ((0, 0), (0, -height % 4), (0, -width % 4)), "edge"), np.array(BLACK, np.float32)
-    planes = mix_channels(np.array(TO_YUV) / 255, padded) + black[:, None, None]
-    cells = sum(planes[1:, row::2, column::2] for row in (0, 1) for column in (0, 1))
-    subsampled = np.ascontiguousarray(cells) / 4
-    luma, chroma = double(FrameInput(np.ascontiguousarray(planes[0]), subsampled))
+def double_strip(double: Double, image: ImageArray, restores: bool, source_chroma: float) -> list[Expression]:
+    """Return R, G and B of an image whose sides divide by 4, doubled and in 8-bit code values.
+
+    Chroma is bicubic unless the network restores it: it reads 4:2:0, which has less of it.
+    """
+    rgb = split_channels(image)
+    white = peak(image)
+    rows = zip(np.array(TO_YUV) / white, BLACK, strict=True)
+    y, u, v = (sum_weighted(rgb, row, black).compute() for row, black in rows)
+    cells = len(y) // 2, y.shape[1] // 2
+    subsampled = stack([read_area_mean(plane, cells).compute() for plane in (u, v)])
+    luma, chroma = double(FrameInput(y, subsampled))
+    if not restores:
+        gain = 255 / sum(TO_YUV[0])
+        without_luma = (sum_weighted([channel, y], [255 / white, -gain]).compute() for channel in rgb)
+        return [read_doubled(plane) + read_plane(luma) * gain for plane in without_luma]
     if source_chroma:
-        chroma = add_source_chroma(chroma, planes[1:], subsampled, source_chroma)
-    if restores:
-        yuv = np.concatenate([luma[None], double_bicubic(chroma)]) - black[:, None, None]
-        result = mix_channels(255 * np.linalg.inv(TO_YUV), yuv)
-    else:
-        result = double_bicubic(padded) + (luma - double_bicubic(planes[0])) * (255 / sum(TO_YUV[0]))
-    return result[:, : 2 * height, : 2 * width].clip(0, 255)
+        chroma = add_source_chroma(chroma, stack([u, v]), subsampled, source_chroma)
+    yuv: Sequence[Any] = [luma, *(read_doubled(plane).compute() for plane in chroma)]
+    return [sum_weighted(yuv, row, -row @ BLACK) for row in TO_RGB]
 
 
 def add_source_chroma(restored: Floats, source: Floats, subsampled: Floats, share: float) -> Floats:
     """Add a share of what the network has not read: the difference of the source's chroma from its 4:2:0."""
-    return restored + np.float32(share) * (source - double_bicubic(subsampled))
-
-
-def to_code_values(image: ImageArray) -> Floats:
-    return np.asarray(image / np.float32(peak(image) / 255), np.float32)
-
-
-def mix_channels(matrix: np.ndarray, planes: Floats) -> Floats:
-    return np.stack([a * planes[0] + b * planes[1] + c * planes[2] for a, b, c in matrix.astype(np.float32)])
+    return restored + share * (source - double_bicubic(subsampled))
 
 
 def double_bicubic(planes: Floats) -> Floats:
     """Double the last two axes."""
-    for _ in range(2):
-        rows = planes.shape[-2]
-        padded = planes.take(np.arange(-2, rows + 2), -2, mode="clip")
-        planes = np.empty((*planes.shape[:-2], 2 * rows, planes.shape[-1]), np.float32)
-        for phase, weights in enumerate((CUBIC, CUBIC[::-1])):
-            taps = (padded[..., first : first + rows, :] for first in range(phase, phase + 4))
-            planes[..., phase::2, :] = sum(weight * tap for weight, tap in zip(weights, taps, strict=True))
-        planes = planes.swapaxes(-1, -2)
-    return planes
+    *others, height, width = planes.shape
+    doubled = stack([read_doubled(plane).compute() for plane in planes.reshape(-1, height, width)])
+    return doubled.reshape(*others, 2 * height, 2 * width)
+
+
+def read_doubled(plane: Floats) -> Expression:
+    return read_plane(plane, *map(make_doubling_filter, plane.shape))
+
+
+@lru_cache(16)
+def make_doubling_filter(samples: int) -> Filter:
+    """Return torch's bicubic filter."""
+    return make_shifting_filter(partial(evaluate_cubic, a=-0.75), 2, np.arange(2 * samples) / 2 - 0.25, 0.5)

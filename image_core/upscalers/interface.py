@@ -2,144 +2,32 @@
 
 import copy
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from itertools import batched
-from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, Self, runtime_checkable
+from typing import TYPE_CHECKING, Any, Protocol, Self, overload, runtime_checkable
 
-import numpy as np
-
-from image_core.arrays.color import ColorStats
-from image_core.arrays.placement import Device, to_host
+from image_core.arrays.color import grey_as
+from image_core.arrays.layouts import AnyArray, give_images, take_images
+from image_core.arrays.placement import Device
 from image_core.device.installation import require_torch
 from image_core.device.memory import Planner, Size, Workload
 from image_core.device.scheduler import Pending, Scheduler
 from image_core.device.workers import Workers
-from image_core.engines.interface import Engine, LoadSpec, Networks, Previous
+from image_core.engines.interface import Engine, Networks
 from image_core.errors import CheckpointError, NotFiniteError
-from image_core.images import ImageArray, Region, Values, factor_between, grey_as, peak, scaled_size
-from image_core.kernel.choice import NO_KERNEL
+from image_core.images import ImageArray, factor_between, scaled_size
 from image_core.options.capabilities import Capabilities
-from image_core.options.controls import USUAL_CALIBRATION, Controls, choose_calibration, chosen_controls
+from image_core.options.changes import FIXED_AT_LOAD, has_default_scale, override
+from image_core.options.controls import Controls, choose_calibration, chosen_controls
 from image_core.options.needs import LATENT
 from image_core.options.objections import judge_options, raise_refusal, require
 from image_core.options.upscale import MAX_STRENGTH, UpscaleOptions, with_defaults
+from image_core.upscalers.batch import Batch, Prediction, Request
+from image_core.upscalers.traits import ATTRIBUTES, Traits
 
 if TYPE_CHECKING:
     import torch
-    from torch import Tensor
-
-    from image_core.networks.compact.estimator import DamageEstimator
-    from image_core.prompts.prompter import Prompter
-
-ATTRIBUTES = (
-    "name", "has_latent", "has_detail", "has_first_stage", "is_cascade", "reads_clips", "generative", "has_fidelity",
-    "controls",
-)  # fmt: skip
-"""The capabilities that an `Upscaler` has as attributes."""
-
-
-@dataclass(frozen=True)
-class Request:
-    """Hold one image to upscale. The requests of a batch have one shape and dtype, and set the same fields.
-
-    color_stats: temporal smoothing for the AdaIN colour fix. embedding: (1, L, D), in place of the model's own prompt.
-    start: a larger, restored image, which is upsampled in its place. is_multi_frame: that was made of several frames,
-    so small text is taken from it.
-    mix: gets the upsampled start and a generator's result, and changes that in place before anything else does.
-    regions: only these parts are needed; see `Upscaler.computes_regions`. defers_decoding: see `Prediction`.
-    deep: the result may have 16 bits whatever the image has, for a later stage.
-    noise: the amount found in a single image that was restored, from 0 to 1.
-    prepared: set by `Upscaler.prepare`, for that model alone. is_video: the image is a frame of a video.
-    """
-
-    image: ImageArray
-    color_stats: ColorStats | None = None
-    embedding: "Tensor | None" = None
-    start: ImageArray | None = None
-    is_multi_frame: bool = False
-    regions: tuple[Region, ...] = ()
-    defers_decoding: bool = False
-    deep: bool = False
-    mix: Callable[[Values, Values], None] | None = None
-    noise: float = 0.0
-    prepared: Any = None
-    is_video: bool = False
-
-
-@dataclass(frozen=True)
-class Batch:
-    """Hold the requests of one model call."""
-
-    requests: Sequence[Request]
-    size: Size
-    workload: Workload
-
-    def check(self, images: "Tensor") -> None:
-        """Raise NotFiniteError for a tensor with NaN."""
-        from image_core.device.transfer import check_result
-
-        check_result(images)
-
-    @property
-    def images(self) -> list[ImageArray]:
-        return [request.image for request in self.requests]
-
-    @property
-    def white(self) -> int:
-        """Return the code value of white in the results."""
-        return 65535 if self.requests[0].deep else peak(self.requests[0].image)
-
-    @property
-    def color_stats(self) -> list[ColorStats] | None:
-        return [request.color_stats for request in self.requests if request.color_stats] or None
-
-
-@dataclass(frozen=True)
-class Prediction:
-    """Hold an upscaled image.
-
-    decode: set where the model has stopped at its latent blend. The image is then only a placeholder, and this
-    function blends and returns the result. features: what the next frame's blend needs of this one.
-    finish: set where the request was prepared. The image is then a placeholder too, and this function, which runs no
-    network, returns the result.
-    """
-
-    image: ImageArray
-    decode: Callable[[Previous | None], Prediction] | None = None
-    features: Any = None
-    finish: Callable[[], Prediction] | None = None
-
-    @staticmethod
-    def defer(request: Request, finish: Callable[[], Prediction]) -> Prediction:
-        """Leave the CPU's last steps to whoever has prepared a request; without that, take them now."""
-        return finish() if request.prepared is None else Prediction(request.image, finish=finish)
-
-    def complete(self) -> Prediction:
-        """Return the prediction after its `finish`, which may run only once."""
-        return self.finish() if self.finish else self
-
-    def download(self) -> Prediction:
-        """Return the prediction with an image that any thread may read: an array, or a tensor on CUDA."""
-        return self if getattr(self.image, "is_cuda", False) else replace(self, image=self.array())
-
-    def array(self) -> ImageArray:
-        """Return the image as an array, also where it is a tensor."""
-        return to_host(self.image)
-
-
-class BlendProfile(NamedTuple):
-    """Say how the temporal blend treats the results of a model that is not generative.
-
-    gain: at strength s, the previous result weighs 1 - (1 - s)^gain.
-    limit: the largest change, in 8-bit code values; no ghost can be stronger. chroma: it is blended too.
-    holds_still: where the source is still, the previous result is kept, since the model shimmers with motion nearby.
-    """
-
-    gain: float = 1.0
-    limit: float = 8
-    chroma: bool = True
-    holds_still: bool = False
 
 
 @runtime_checkable
@@ -151,7 +39,14 @@ class TorchModel(Protocol):
     def eval(self) -> Any: ...
 
 
-class Upscaler:
+@runtime_checkable
+class PipelineModel(Protocol):
+    """Stand for an `OSEDiffPipeline`, without importing torch."""
+
+    def make_upscaler(self) -> Upscaler: ...
+
+
+class Upscaler(Traits):
     """Upscale batches of images with a loaded model and its settings. Knows nothing of files or time.
 
     A kind of model is a subclass that implements `forward`. Threads may share an instance.
@@ -161,57 +56,16 @@ class Upscaler:
     progress: may be set to a function that is called with the finished share of the current batch, 0 to 1.
     """
 
-    kernel = NO_KERNEL
-    """Version of the kernel that computes in torch's place."""
-    provider = ""
-    """The execution provider, where onnxruntime computes."""
     runtime: Engine | None = None
     """The engine that has loaded its networks."""
     prefilter: Upscaler | None = None
     """The x1 model that the options name. `__call__` applies it; `predict` does not."""
-    default_color_fix = "none"
-    declared: Capabilities | None = None
-    """What its bundle says; see `capabilities`."""
-    has_latent = is_cascade = can_skip_unet = False
-    has_first_stage = reads_clips = False
-    generative = False
-    """Whether it invents texture. A video then gets the temporal filter instead of the blend."""
-    has_fidelity = False
-    """Whether it takes `--fidelity`."""
-    has_detail = True
-    """Whether a video needs the detail stage for it, which calls `forward`."""
-    is_automatic = False
-    """Whether `for_factor` chooses among models."""
-    guarded = grain = carries_detail = False
-    """Whether the fidelity guard, `--grain auto` and `--detail-every auto` are its defaults."""
-    is_pinned = is_single_frame = False
-    source_chroma = 0.0
-    """What the bundle of a fine-tuned model says; see `BundleConfig`."""
-    deinterlacer = "network"
-    """What `--deinterlacer auto` stands for."""
-    blend = BlendProfile()
-    calibration = USUAL_CALIBRATION
-    """Chooses the automatic controls for a video that it upscales."""
-    source_share = 0.0
-    """By how much `--strength auto` lowers the strength of live action; set by `for_damage`."""
-    spec: LoadSpec | None = None
-    """What a one-step model was loaded from."""
     loaded_as: dict[str, Any] | None = None
     """The arguments of `load_upscaler` that give this model in another process."""
-    controls: tuple[str, ...] = ()
-    """The restoration controls that its bundle offers."""
-    defaults: dict[str, float] | None = None
-    """The numbers that its bundle takes for controls at auto."""
-    estimator: "DamageEstimator | None" = None
-    """Finds the values of the controls that are at auto."""
+    reload: Callable[[UpscaleOptions], Upscaler] | None = None
+    """Loads the same model with some options. It is pickled in place of the weights."""
     damage_sample: ImageArray | None = None
-    """The part of an image on which they are found, where the rest is transparent."""
-    minutes_per_megapixel = 0.0
-    """The estimated time of a large model on this CPU; 0 for other models and devices."""
-    uses_torch = True
-    has_user_code = True
-    """Whether it runs code from outside this package, which may be edited between two jobs."""
-    prompter: "Prompter | None" = None
+    """The part of an image on which the automatic controls are found, where the rest is transparent."""
 
     def __init__(
         self,
@@ -241,21 +95,36 @@ class Upscaler:
         """Do in advance what `forward` needs no network for, so that a GPU need not wait. See `Prediction.finish`."""
         return request
 
-    def __call__(self, images: Sequence[ImageArray], size: Size | None = None) -> list[ImageArray]:
-        """Upscale images; each is processed independently, without temporal filtering.
+    @overload
+    def __call__(self, images: AnyArray, size: Size | None = None) -> AnyArray: ...
+    @overload
+    def __call__(self, images: Sequence[AnyArray], size: Size | None = None) -> list[AnyArray]: ...
+    def __call__(self, images: Any, size: Size | None = None) -> Any:
+        """Upscale RGB images with the model alone, each by itself: no temporal filter, `restore_color` or `faces`.
 
-        images: (H, W, 3) RGB of uint8 or uint16, all of one size and type.
+        images: an array or a tensor, a batch, or a list of images of one size and type.
         size: height and width of the results, in place of the scale.
 
-        Returns one array for each image, `options.scale` times as large, of the same type. This runs the model alone:
-        `upscale_image` also applies `restore_color` and `faces`.
-        Raises TypeError for other images, OutOfMemoryError when not even the smallest tile fits.
+        Returns the same kind of object. Raises TypeError or ValueError for other images, or OutOfMemoryError.
         """
-        check_images(images)
+        return give_images(self.upscale_arrays(take_images(images, "images"), size), images)
+
+    def upscale_arrays(self, images: Sequence[ImageArray], size: Size | None = None) -> list[ImageArray]:
+        """Do as a call for arrays of code values. A result that was computed on CUDA stays there."""
         model = self.for_factor(factor_between(images[0].shape, size) if size and images else self.options.scale)
         images = model.prefilter(images) if model.prefilter else images
         predictions = model.predict([Request(image) for image in images], size)
-        return [grey_as(image, one.array()) for image, one in zip(images, predictions, strict=True)]
+        return [grey_as(image, one.download().image) for image, one in zip(images, predictions, strict=True)]
+
+    def __copy__(self) -> Self:
+        other = object.__new__(type(self))
+        vars(other).update(vars(self))
+        return other
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        if self.reload is None:
+            raise TypeError(f"{self.name}: only a model from load_upscaler can be pickled or deep-copied")
+        return self.reload, (self.options,)
 
     def predict(self, requests: Sequence[Request], size: Size | None = None) -> list[Prediction]:
         """Return a prediction for each request, in as many batches as memory requires."""
@@ -364,6 +233,22 @@ class Upscaler:
         other.options = with_defaults(options, self.defaults)
         return other
 
+    def with_changes(self, options: UpscaleOptions) -> Upscaler:
+        """Return the same model with those of the options that are set. Raises CheckpointError or ValueError."""
+        changed = override(self.options, options)
+        changed = changed if has_default_scale(options) else replace(changed, scale=options.scale)
+        for name in FIXED_AT_LOAD:
+            if getattr(changed, name) != getattr(self.options, name):
+                raise ValueError(f"options: {name} is fixed when a model is loaded; give it to load_upscaler")
+        return self.with_options(changed)
+
+    def with_callbacks(self, report: Callable[[str], None], progress: Callable[[float], None] | None = None) -> Self:
+        """Return the same model for one caller, since other threads may use this one."""
+        other = copy.copy(self)
+        other.report = report
+        other.progress = progress or self.progress
+        return other
+
     def with_damage_sample(self, part: ImageArray | None) -> Self:
         """Return the same model for an image of which only this part shows the damage; None is all of it."""
         if part is None:
@@ -398,13 +283,3 @@ class Upscaler:
             require_torch(feature, "leave it out")
         require(self.capabilities, LATENT, feature)
         return self
-
-
-def check_images(images: Sequence[Any]) -> None:
-    """Raise TypeError unless all are RGB arrays of integers."""
-    for image in images:
-        if not (isinstance(image, np.ndarray) and image.dtype in (np.uint8, np.uint16) and image.shape[2:] == (3,)):
-            raise TypeError(
-                "images: expected a list of arrays (H, W, 3) of uint8 or uint16; upscale_image takes one array or "
-                "PIL image, and OSEDiffPipeline takes tensors"
-            )

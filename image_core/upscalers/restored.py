@@ -4,11 +4,13 @@
 """
 
 import copy
+from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, Self, cast
 
 import numpy as np
 
+from image_core.arrays.placement import move
 from image_core.engines.interface import Networks
 from image_core.images import with_depth
 from image_core.options.controls import Controls
@@ -16,6 +18,9 @@ from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.compact import CompactUpscaler
 from image_core.upscalers.interface import Batch, Prediction, Request, Size, Upscaler
 from image_core.upscalers.one_step import OneStepUpscaler
+
+RESTORATION_SHARE = 0.3
+"""Of the progress of a single image."""
 
 
 def strip_restoration_options(options: UpscaleOptions) -> UpscaleOptions:
@@ -77,6 +82,12 @@ class RestoredUpscaler(Upscaler):
         vars(other)["model"] = self.model.with_options(replace(own, prefilter=self.model.options.prefilter))
         return other
 
+    def with_callbacks(self, report: Callable[[str], None], progress: Callable[[float], None] | None = None) -> Self:
+        other = super().with_callbacks(report, progress)
+        other.compact = self.compact.with_callbacks(report)
+        other.model = self.model.with_callbacks(report)
+        return other
+
     @property
     def networks(self) -> Networks:
         return self.model.networks
@@ -104,9 +115,11 @@ class RestoredUpscaler(Upscaler):
         found = reporter.find_damage(image)
         model = self.for_damage(found, is_image=True)
         source = Request(with_depth(image, np.uint16))
-        (start,) = model.first_stage.predict([source], get_start_size(image.shape, size))
+        compact = model.first_stage
+        compact.progress = lambda share: self.progress(RESTORATION_SHARE * share)
+        (start,) = compact.predict([source], get_start_size(image.shape, size))
         noise = found.denoise if found and model.first_stage.restores else 0.0
-        return model, replace(request, start=start.image, noise=noise)
+        return model, replace(request, start=move(start.image, self.find_array_device(size)), noise=noise)
 
     def prepare(self, request: Request, size: Size) -> Request:
         if request.start is None:  # the compact network has to run first
@@ -115,7 +128,8 @@ class RestoredUpscaler(Upscaler):
 
     def forward(self, batch: Batch) -> list[Prediction]:
         model, restored = copy.copy(self.model), [self.restore(request, batch.size) for request in batch.requests]
-        model.progress = self.progress
+        done = RESTORATION_SHARE if batch.requests[0].start is None else 0.0
+        model.progress = lambda share: self.progress(done + (1 - done) * share)
         requests = [request.prepared or self.make_model_request(request, batch.size) for _, request in restored]
         predictions = model.forward(replace(batch, requests=requests))
         pairs = zip(restored, predictions, strict=True)

@@ -9,11 +9,13 @@ from typing import Any
 import torch
 from torch import Tensor, nn
 
+from image_core.arrays.placement import Device
 from image_core.device.choice import choose_device_name
-from image_core.device.memory import TilePlanner
+from image_core.device.memory import Size, TilePlanner, Workload
 from image_core.errors import CheckpointError
 from image_core.networks.architecture import first_line
 from image_core.networks.community.torch_network import estimate_bytes_per_pixel
+from image_core.options.changes import has_default_scale
 from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.image_network import upscale_directly
 from image_core.upscalers.interface import Batch, Prediction, Upscaler
@@ -46,8 +48,11 @@ class ModuleUpscaler(Upscaler):
         planner.most_workers = 1  # a network may keep state between its layers
         super().__init__(UpscaleOptions(self.scale), planner, name, identity, report)
         if options is not None:
-            has_scale = options.scale is not UpscaleOptions.scale
-            self.options = self.with_options(options if has_scale else replace(options, scale=self.scale)).options
+            own = replace(options, scale=self.scale) if has_default_scale(options) else options
+            self.options = self.with_options(own).options
+
+    def find_array_device(self, size: Size, workload: Workload | None = None) -> Device:
+        return self.planner.choose_array_device(size, workload or self.scheduler.workload_for(*size))
 
     def run_network(self, image: Tensor) -> Tensor:
         return self.network(image.to(self.dtype).contiguous()).float()

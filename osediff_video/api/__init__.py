@@ -2,8 +2,9 @@
 
 from typing import TYPE_CHECKING
 
+from osediff_video.api.frames import upscale_frames
 from osediff_video.api.image import upscale_image
-from osediff_video.api.video import upscale, upscale_frames
+from osediff_video.api.video import upscale
 
 if TYPE_CHECKING:  # which keeps its typed arguments
     from image_core.upscalers.by_name import load_upscaler

@@ -8,21 +8,30 @@ from os import PathLike
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from image_core.arrays.placement import get_device
 from image_core.models.catalogue import advised_scale
 from image_core.options.arguments import AnyPath
+from image_core.options.changes import has_default_scale
 from image_core.options.upscale import Engine, Precision, UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
-from image_core.upscalers.interface import TorchModel, Upscaler
+from image_core.upscalers.interface import PipelineModel, TorchModel, Upscaler
+from osediff_video.job.log import log_reports
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.resolve import resolve_job
 
-Model = AnyPath | Upscaler | TorchModel
+Model = AnyPath | Upscaler | TorchModel | PipelineModel
 
 
 class Backend(NamedTuple):
     device: str = "auto"
     precision: Precision = "auto"
     engine: Engine = "auto"
+
+    def beside(self, image: object) -> Backend:
+        """Return the backend with the GPU of a tensor in place of "auto"."""
+        device = get_device(image)
+        is_open = self.device == "auto" and self.engine in ("auto", "torch")
+        return self._replace(device=str(device)) if is_open and device and device.type != "cpu" else self
 
 
 def as_path(value: object, name: str) -> Path:
@@ -37,27 +46,28 @@ def as_path(value: object, name: str) -> Path:
 def adopt_module(
     model: Model, options: UpscaleOptions | None, backend: Backend, report: Callable[[str], None] | None
 ) -> tuple[AnyPath | Upscaler, UpscaleOptions | None]:
-    """Return a torch module as an upscaler that holds the options, and other models as they are."""
-    if isinstance(model, TorchModel):
+    """Return a module, a pipeline or a loaded model as an upscaler that holds the options, and a name as it is."""
+    if isinstance(model, TorchModel | PipelineModel):
         return load_upscaler(model, options, report=report, **backend._asdict()), None
+    if isinstance(model, Upscaler):
+        own = model.with_callbacks(report or model.report)
+        return own if options is None else own.with_changes(options), None
     return model, options
 
 
+def choose_report(model: Model, report: Callable[[str], None] | None) -> Callable[[str], None]:
+    """Return what gets the messages of a call: the log, and its own function or else that of a loaded model."""
+    return log_reports(report or (model.report if isinstance(model, Upscaler) else None))
+
+
 def complete_options(model: AnyPath | Upscaler, scale: float | None, options: UpscaleOptions | None) -> UpscaleOptions:
-    """Return the options with the scale that holds. Raises ValueError."""
+    """Return the options with the scale that holds. model, options: as `adopt_module` returns them."""
     if isinstance(model, Upscaler):
-        if options is not None:
-            raise ValueError("options: an Upscaler brings its own; give them to load_upscaler, or use model by name")
         return model.options if scale is None else replace(model.options, scale=float(scale))
     given = options or UpscaleOptions()
     if scale is None:
         return given if options is not None else replace(given, scale=advised_scale(str(model)))
     return replace(given, scale=float(scale))
-
-
-def has_default_scale(options: UpscaleOptions) -> bool:
-    """Return whether nobody has set the scale. A 4 that was set is another object than the default."""
-    return options.scale is UpscaleOptions.scale
 
 
 def leaves_scale_open(model: Model, scale: float | None, options: UpscaleOptions | None) -> bool:
@@ -67,7 +77,7 @@ def leaves_scale_open(model: Model, scale: float | None, options: UpscaleOptions
 
 def note_default_scale(model: Model, options: UpscaleOptions | None, report: Callable[[str], None] | None) -> None:
     """Report where the default scale of `options` overrides the model's. Without `report`, the note is logged."""
-    if options is None or isinstance(model, Upscaler | TorchModel) or not has_default_scale(options):
+    if options is None or isinstance(model, Upscaler | TorchModel | PipelineModel) or not has_default_scale(options):
         return
     if (advised := advised_scale(str(model))) != options.scale:
         tell = report or logging.getLogger("osediff_video").warning
@@ -79,7 +89,7 @@ def note_default_scale(model: Model, options: UpscaleOptions | None, report: Cal
 
 @wraps(load_upscaler, assigned=("__name__", "__doc__", "__annotations__"))  # with its own path, it can be pickled
 def load_with_note(
-    model: AnyPath | TorchModel = "auto", options: UpscaleOptions | None = None, **named: Any
+    model: AnyPath | TorchModel | PipelineModel = "auto", options: UpscaleOptions | None = None, **named: Any
 ) -> Upscaler:
     """Add the note to the public `load_upscaler` only: the package also loads models with an unused scale."""
     upscaler = load_upscaler(model, options, **named)

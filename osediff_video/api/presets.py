@@ -1,4 +1,4 @@
-"""Apply a preset to the arguments of `upscale`, as `--preset-file` does to the command's options."""
+"""Apply a preset to the arguments of a public function, as `--preset-file` does to the command's options."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -6,10 +6,11 @@ from typing import NamedTuple
 
 from image_core.models.catalogue import advised_scale
 from image_core.options.arguments import AnyPath
+from image_core.options.changes import has_default_scale, override
 from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.interface import Upscaler
-from osediff_video.api.loading import has_default_scale
 from osediff_video.options.encoding import Encoding
+from osediff_video.options.parsing import AUTO_CROP, AUTO_SHIFT
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.presets import read_preset
 
@@ -46,7 +47,13 @@ def apply_preset(name: AnyPath, given: Arguments, scale: float | None) -> Argume
     return Arguments(model, image, video, encoding)
 
 
-def override[Options: (UpscaleOptions, VideoOptions, Encoding)](base: Options, own: Options) -> Options:
-    """Return `base` with the fields of `own` that are not at their default."""
-    default = vars(type(own)())
-    return replace(base, **{name: value for name, value in vars(own).items() if value != default[name]})
+def apply_preset_in_memory(name: AnyPath, given: Arguments, scale: float | None) -> Arguments:
+    """Do as `apply_preset` for frames or an image, without the preset's settings that have to look through a file."""
+    applied = apply_preset(name, given, scale)
+    video = applied.video
+    crop = given.video.crop if video.crop == AUTO_CROP else video.crop
+    shift = given.video.chroma_shift if video.chroma_shift == AUTO_SHIFT else video.chroma_shift
+    video = replace(
+        video, size=video.effective_size, deinterlace=given.video.deinterlace, crop=crop, chroma_shift=shift
+    )
+    return applied._replace(video=video)

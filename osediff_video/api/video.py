@@ -1,10 +1,7 @@
-"""Upscale a video, as a file or as frames in memory."""
+"""Upscale a video, or an image sequence as a job that can be resumed."""
 
-import warnings
-from collections.abc import Callable, Generator, Iterable, Sequence
-from contextlib import closing
+from collections.abc import Callable, Sequence
 from dataclasses import replace
-from fractions import Fraction
 from pathlib import Path
 
 from image_core.options.arguments import AnyPath, check_arguments
@@ -18,36 +15,26 @@ from osediff_video.api.loading import (
     Model,
     adopt_module,
     as_path,
+    choose_report,
     complete_options,
     leaves_scale_open,
     load_for_job,
     note_default_scale,
 )
 from osediff_video.api.presets import Arguments, apply_preset
-from osediff_video.chain import build_pipeline
-from osediff_video.files.suffixes import PIPE
 from osediff_video.files.target import default_target
-from osediff_video.images.held import Held
 from osediff_video.job.default_scale import choose_scale
-from osediff_video.job.resume import choose_job_model, report_method, resumed_backend
-from osediff_video.media.writing.samples import rgb_of
+from osediff_video.job.resume import resumed_backend
 from osediff_video.options.encoding import Encoding
-from osediff_video.options.parsing import AUTO_ASPECT, AUTO_CROP, exact_rate
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
-from osediff_video.planning.output_format import video_size
-from osediff_video.planning.plan import VideoPlan, deciding_factor, plan_pipe
+from osediff_video.planning.plan import VideoPlan, deciding_factor
 from osediff_video.planning.presets import read_preset
 from osediff_video.run.video import Result, run_video
-from osediff_video.sources.arrays import ArraySource
-from osediff_video.sources.aspect import with_aspect
-from osediff_video.sources.cropping import cropped_images
 from osediff_video.sources.folder import is_sequence
 from osediff_video.sources.names import resolved_label
 from osediff_video.stage import Stage, checked_stages
 from osediff_video.types.progress import Progress
-
-MAX_FPS = 1000
 
 
 @check_arguments
@@ -78,14 +65,13 @@ def upscale(
     source: a video, an image sequence, or "-" for standard input; never changed. For a folder of videos, see
         `restore` and `list_videos`.
     target: a video, an image sequence, or "-" for standard output; None is beside the source, such as in_x4.mp4.
-    model: a name, a bundle folder, a community weights file, a torch module (see `load_upscaler`), or a loaded
-        `Upscaler` with its options.
+    model: what `load_upscaler` takes or returns.
     scale: output size / input size, 1 to 8; None is that of `options` if it is set there, or else the model's
         (4 for auto, 2 for lite-x2), lowered to what 4K players take.
     overwrite: replace an earlier result at the target. An edited result, or any other file, is moved aside.
-    progress: called after every frame, and within a clip of a model that reads clips. An exception that it raises
-        cancels the job and keeps the finished segments.
-    options: settings for each image. Their scale is 4 unless set; a note says so where the model has another.
+    progress: called after every frame. An exception that it raises cancels the job and keeps the finished segments.
+    options: settings for each image. Their scale is 4 unless set, even for an x2 model, which a note points out. A
+        loaded model keeps its own scale and settings, except those that are set here.
     video: input and temporal settings.
     encoding: settings of the encoder.
     device: "auto", "cpu", "cuda", "cuda:1", "mps" or "xpu".
@@ -101,7 +87,6 @@ def upscale(
     preset: a name such as "vhs", or a TOML file. It gives the model and every setting that is left at its default.
 
     Returns what was written and how it compares with the source. Interrupted at any moment, the same call resumes.
-    Raises TypeError or ValueError for a wrong argument, and an `OseDiffError` for everything that the command refuses.
     """
     video = video or VideoOptions()
     encoding = encoding or Encoding()
@@ -109,7 +94,8 @@ def upscale(
     video = video if size is None else replace(video, size=size)
     is_open = leaves_scale_open(model, scale, options)
     backend = Backend(device, precision, engine)
-    model, options = adopt_module(model, options, backend, report)
+    tell = choose_report(model, report)
+    model, options = adopt_module(model, options, backend, tell)
     if preset is not None:
         is_open = is_open and "scale" not in read_preset(Path(preset)).given
         model, options, video, encoding = apply_preset(preset, Arguments(model, options, video, encoding), scale)
@@ -135,12 +121,12 @@ def upscale(
 
     def load_model(plan: VideoPlan) -> Upscaler:
         factor = deciding_factor(plan)
-        upscaler = load_for_job(model, settings, video, factor, backend, report, source=origin, target=output)
-        if report and video.fps != VideoOptions.fps and not is_sequence(origin):
-            report("note: fps: without effect, it is the rate of an image sequence; interpolate raises that of a video")
+        upscaler = load_for_job(model, settings, video, factor, backend, tell, source=origin, target=output)
+        if video.fps != VideoOptions.fps and not is_sequence(origin):
+            tell("note: fps: without effect, it is the rate of an image sequence; interpolate raises that of a video")
         asked = {"precision": precision, "engine": engine}
         if not isinstance(model, Upscaler) and (how := resumed_backend(order, upscaler, asked)):
-            return load_upscaler(model, settings, device=device, report=report, **(asked | how))  # type: ignore[arg-type]
+            return load_upscaler(model, settings, device=device, report=tell, **(asked | how))  # type: ignore[arg-type]
         return upscaler
 
     def report_plan(plan: VideoPlan, _: Upscaler) -> None:
@@ -148,78 +134,3 @@ def upscale(
             planned(plan)
 
     return run_video(order, load_model, progress=progress or (lambda _: None), planned=report_plan)
-
-
-@check_arguments
-@naming_arguments()
-def upscale_frames(
-    frames: Iterable[Held],
-    *,
-    model: Model = "auto",
-    scale: float | None = None,
-    fps: Fraction | float = 25,
-    options: UpscaleOptions | None = None,
-    video: VideoOptions | None = None,
-    device: str = "auto",
-    precision: Precision = "auto",
-    engine: Engine = "auto",
-    report: Callable[[str], None] | None = None,
-    stages: Sequence[Stage] = (),
-    size: str | int | None = None,
-) -> Generator[Held]:
-    """Upscale frames as they arrive, with temporal consistency; memory does not depend on their number.
-
-    frames: images as in `upscale_image`, all of one size and type. Each is copied, so a buffer may be reused.
-        All but the first are read in another thread, so that a source that waits does not hold up finished frames;
-        open SQLite with `check_same_thread=False`.
-    model: as in `upscale`.
-    scale: as in `upscale`.
-    fps: frame rate, for settings in seconds.
-    options: as in `upscale`.
-    video: temporal settings. A ratio in `aspect` stretches the frames to it. Frames are not deinterlaced.
-    device: as in `upscale`.
-    precision: as in `upscale`.
-    engine: as in `upscale`.
-    report: as in `upscale`.
-    stages: as in `upscale`.
-    size: as in `upscale`.
-
-    Yields one image for each frame, in order, of the same kind and type as the first. About 25 frames are read
-    before the first result, and more for film repair or interpolation. `close()` stops the work.
-    Raises TypeError or ValueError for a wrong argument, MediaError for a frame that is not like the first.
-    """
-    video = video or VideoOptions()
-    video = video if size is None else replace(video, size=size)
-    backend = Backend(device, precision, engine)
-    model, options = adopt_module(model, options, backend, report)
-    settings = complete_options(model, scale, options)
-    if scale is None and not video.size:
-        note_default_scale(model, options, report)
-    if video.deinterlace not in ("auto", "off"):
-        warnings.warn("deinterlace has no effect on frames in memory; pass the file to upscale", stacklevel=2)
-    if not 0 < fps <= MAX_FPS:
-        raise ValueError(f"fps: expected a number above 0, up to {MAX_FPS}, got {fps}")
-    if video.realtime:
-        raise ValueError("video: realtime is for videos written to standard output; frames in memory can wait")
-    if video.crop == AUTO_CROP:
-        raise ValueError('video: crop "auto" has to look through a file first; for frames, give the part as WxH+X+Y')
-    arrays = ArraySource(frames, exact_rate(Fraction(fps)))
-    arrays.info = with_aspect(arrays.info, None if video.aspect == AUTO_ASPECT else video.aspect)
-    source = cropped_images(arrays, video.crop)
-    as_images = Order(PIPE, Path(), settings.scale, options=replace(video, auto_size=False))
-    height, width = video_size(source.info, as_images)  # with square pixels, since an array has no tag
-    # planned as a pipe, which comes once too; what it would encode is not used
-    order = Order(PIPE, PIPE, settings.scale, options=replace(video, pipe_format="y4m"), stages=checked_stages(stages))
-    plan = plan_pipe(source, order, height, width)
-    loaded = load_for_job(model, settings, video, deciding_factor(plan), backend, report)
-    upscaler = choose_job_model(plan, loaded)
-    report_method(plan, upscaler)
-    pipeline = build_pipeline(plan, upscaler)
-
-    def results() -> Generator[Held]:
-        workers = upscaler.scheduler.running(height, width)
-        with naming_arguments(), workers, closing(pipeline.frames()) as numbered:
-            for _, frame in numbered:
-                yield arrays.give_frame(rgb_of(frame), frame.alpha)
-
-    return results()

@@ -7,6 +7,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.arrays.placement import to_host
 from image_core.images import get_white, resize_bicubic, strips
 from image_core.upscalers.added_detail import ramp
 from image_core.upscalers.interface import Size, Upscaler
@@ -33,7 +34,7 @@ def upscale_alpha(upscaler: Upscaler, alpha: Plane, size: Size) -> Plane:
     undamaged: dict[str, Any] = dict.fromkeys(upscaler.controls, 0.0)
     model = upscaler.with_options(replace(upscaler.options, **undamaged))
     grey: NDArray[Any] = np.dstack([alpha] * 3)
-    drawn = upscale_in_parts(model, grey, size)[..., 1]
+    drawn = to_host(upscale_in_parts(model, grey, size)[..., 1])
     share = cv2.resize(cv2.dilate(outlines, SQUARE), size[::-1])
     bounds = cv2.resize(np.dstack([lowest, highest]), size[::-1], interpolation=cv2.INTER_NEAREST_EXACT)
     for rows in strips(*size):

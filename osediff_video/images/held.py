@@ -1,14 +1,16 @@
-"""Take an image as a program holds it, an array of one to four channels or a PIL image, and return it in kind."""
+"""Take an image as a program holds it, an array, a tensor or a PIL image, and return it in kind."""
 
 import copy
 import struct
 from dataclasses import replace
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
 
+from image_core.arrays.layouts import give_samples, is_array, is_tensor, take_samples
+from image_core.arrays.placement import to_host
 from image_core.errors import MediaError
 from osediff_video.images.decode import decode_pixels
 from osediff_video.images.decoded import check_memory
@@ -18,24 +20,28 @@ from osediff_video.metadata.exif import pack_exif, parse_exif
 from osediff_video.metadata.tiff_tags import extract_exif
 from osediff_video.types import ImageArray, Plane
 
-Held = TypeVar("Held", ImageArray, Image.Image)
-
-EXPECTED = "expected uint8 or uint16 of shape (H, W) for grey, (H, W, 3) for RGB or (H, W, 4) for RGBA, or a PIL image"
+EXPECTED = (
+    "expected an array (H, W) for grey, (H, W, 3) for RGB or (H, W, 4) for RGBA, a tensor (C, H, W) or (N, C, H, W), "
+    "a PIL image or an av.VideoFrame"
+)
 
 EXIF_ERRORS = (SyntaxError, ValueError, TypeError, AttributeError, LookupError, ArithmeticError, OSError, struct.error)
 """What Pillow raises when it reads or writes malformed EXIF."""
 
 
-def take_image(held: object, name: str) -> ImageFile:
+def take_image(held: Any, name: str) -> ImageFile:
     """Return a copy as RGB and alpha. name: what errors call it. Raises MediaError."""
     if isinstance(held, Image.Image):
         return take_pil_image(held, name)
-    if not isinstance(held, np.ndarray):
+    if not is_array(held):
         raise MediaError(f"{name}: is a {type(held).__name__}; {EXPECTED}")
-    has_channels = held.ndim == 2 or (held.ndim == 3 and held.shape[2] <= 4)
-    if not has_channels or held.dtype not in (np.uint8, np.uint16) or not held.size:
-        raise MediaError(f"{name}: has shape {held.shape} and type {held.dtype}; {EXPECTED}")
-    channels = np.atleast_3d(held)
+    array = held[..., None] if held.ndim == 2 and not is_tensor(held) else held
+    if array.ndim != 3 or array.shape[0 if is_tensor(held) else 2] > 4 or 0 in array.shape:
+        raise MediaError(f"{name}: has shape {tuple(held.shape)}; {EXPECTED}")
+    try:
+        channels = take_samples(array, name)
+    except ValueError as error:
+        raise MediaError(str(error)) from error
     if channels.shape[2] in (2, 4):
         return copy_channels(channels[..., :-1], channels[..., -1])
     return copy_channels(channels, None)
@@ -67,14 +73,18 @@ def copy_channels(color: NDArray[Any], alpha: NDArray[Any] | None) -> ImageFile:
     return ImageFile(cast(ImageArray, image), plane, is_grey=color.shape[2] == 1)
 
 
-def give_image(result: ImageFile, like: ImageArray | Image.Image) -> ImageArray | Image.Image:
+def is_batch(held: Any) -> bool:
+    return is_array(held) and held.ndim == 4
+
+
+def give_image(result: ImageFile, like: Any) -> Any:
     """Return a result as the kind of object that its source was. A PIL image keeps its colour profile and EXIF."""
+    if is_array(like):
+        samples = give_samples(pixels_of(result), like)
+        return samples[..., 0] if like.ndim == 2 else samples
+    result = replace(result, image=to_host(result.image))
     pixels = pixels_of(result)
-    if pixels.shape[2] == 1 and (isinstance(like, Image.Image) or like.ndim == 2):
-        pixels = pixels[..., 0]
-    if not isinstance(like, Image.Image):
-        return cast(ImageArray, pixels)
-    image = Image.fromarray(pixels)
+    image = Image.fromarray(pixels[..., 0] if pixels.shape[2] == 1 else pixels)
     info = {"icc_profile": result.icc, "exif": carry_exif(like, result.image)}
     image.info = {key: value for key, value in info.items() if value}
     return image

@@ -13,6 +13,8 @@ from typing import Any, Literal, cast
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.arrays.expression import sum_weighted
+from image_core.arrays.placement import split_channels, stack
 from image_core.errors import ImageError, OutputError, ReadError
 from image_core.images import get_white, resize_bicubic, to_eight_bit
 from image_core.storage.files import flush_to_disk
@@ -296,7 +298,9 @@ def written_metadata(image: ImageFile, suffix: str) -> Metadata:
 
 def pixels_of(image: ImageFile) -> NDArray[Any]:
     """Return (H, W, C) as it is stored: one to four channels."""
-    color: NDArray[Any] = image.image
+    if not image.is_grey and image.alpha is None:
+        return image.image
+    channels = split_channels(image.image)
     if image.is_grey:
-        color = np.rint(color.mean(axis=-1, keepdims=True, dtype=np.float32)).astype(color.dtype)
-    return color if image.alpha is None else np.concatenate([color, image.alpha[..., None]], axis=-1)
+        channels = [sum_weighted(channels, 3 * [1 / 3]).compute(8 * image.image.itemsize)]
+    return stack(channels if image.alpha is None else [*channels, image.alpha], -1)

@@ -10,6 +10,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.arrays.color import TONE_BLOCK_PX
+from image_core.arrays.expression import mix
+from image_core.arrays.filters import stretch
+from image_core.arrays.placement import Device, get_rows, make_zeros, move
 from image_core.upscalers.interface import Size, Upscaler
 from osediff_video.types import ImageArray
 
@@ -17,12 +20,15 @@ LARGE_PX = 1 << 26
 """Pixels of a result above which it is made in parts of a quarter of that."""
 
 
-def upscale_in_parts(upscaler: Upscaler, image: ImageArray, size: Size) -> ImageArray:
-    """Return what the model makes of an image. size: height and width of the result. Raises what the model raises."""
+def upscale_in_parts(upscaler: Upscaler, image: ImageArray, size: Size, device: Device = None) -> ImageArray:
+    """Return what the model makes of an image, which may be on its GPU. Raises what the model raises.
+
+    size: height and width of the result. device: the GPU on which parts are joined; None is the host.
+    """
     if size[0] * size[1] <= LARGE_PX or upscaler.prompter is not None or upscaler.color_fix == "adain":
-        return upscaler([image], size)[0]
+        return upscaler.upscale_arrays([image], size)[0]
     parts = list(split_rows(image.shape[0], size, upscaler.options.tile_overlap_px))
-    result: NDArray[Any] = np.empty((*size, 3), image.dtype)
+    result = make_zeros((*size, 3), image.dtype.name, device)
     made, own = 0, copy.copy(upscaler)  # other threads may use the given one, whose progress stays theirs
 
     def report(before: int, share: float) -> None:
@@ -30,9 +36,10 @@ def upscale_in_parts(upscaler: Upscaler, image: ImageArray, size: Size) -> Image
 
     for number, (source, target) in enumerate(parts):
         own.progress = partial(report, number)
-        part = own([image[source]], (target.stop - target.start, size[1]))[0]
+        part = move(own.upscale_arrays([image[source]], (target.stop - target.start, size[1]))[0], device)
         shared = max(0, made - target.start)
-        result[target.start : made] = blend_parts(result[target.start : made], part[:shared])
+        if shared:
+            result[target.start : made] = blend_parts(result[target.start : made], part[:shared])
         result[target.start + shared : target.stop] = part[shared:]
         made = target.stop
     return result
@@ -59,5 +66,6 @@ def split_rows(rows: int, size: Size, overlap: int) -> Iterator[tuple[slice, sli
 
 def blend_parts(above: NDArray[Any], below: NDArray[Any]) -> NDArray[Any]:
     """Pass from one part to the next, in a line over the middle half of the rows that both have: edges know least."""
-    weight = np.linspace(-0.5, 1.5, len(above), dtype=np.float32).clip(0, 1)[:, None, None]
-    return np.rint(above * (1 - weight) + below * weight).astype(above.dtype)
+    weight = np.linspace(-0.5, 1.5, len(above), dtype=np.float32).clip(0, 1)[:, None]
+    rows = get_rows(above)
+    return mix(rows, get_rows(below), stretch(weight, rows.shape)).compute(8 * above.itemsize).reshape(above.shape)

@@ -7,6 +7,7 @@ from pathlib import Path
 import numpy as np
 from humanize import naturalsize
 
+from image_core.arrays.placement import Device, move, to_host
 from image_core.device.free_memory import free_ram
 from image_core.errors import NotFiniteError, OutputError
 from image_core.images import ImageArray, factor_between, scaled_size, with_depth
@@ -65,12 +66,13 @@ def restore_file(
     wish: AsPublished | None = None,
     record: bool = True,
     stages: Sequence[Stage] = (),
+    device: Device = None,
 ) -> tuple[ImageFile, list[str]]:
     """Return the result for an image file, and sentences on what is special about it.
 
     where: what errors call the file. size: height and width of the result.
     wish: make it as the authors' test code does, by the scale. record: the file says what was done with it.
-    stages: follow the model.
+    stages: follow the model. device: the GPU that is to hold the result; None is the host.
 
     Raises NotFiniteError, OutOfMemoryError, and what `upscale_as_published` raises.
     """
@@ -82,7 +84,7 @@ def restore_file(
 
         def upscale(image: ImageArray) -> tuple[ImageArray, list[str]]:
             source, notes = restore_color(image, options.restore_color, file.alpha, options.force_color)
-            upscaled = filter_image(source, upscale_in_parts(upscaler, source, size), stages)
+            upscaled = filter_image(source, upscale_in_parts(upscaler, source, size, device), stages)
             return upscaled if file.is_grey else keep_grey(source, upscaled), notes  # grey is written as one channel
 
         upscaled, notes = upscale(file.model_input)
@@ -90,8 +92,8 @@ def restore_file(
         if file.alpha is not None:
             alpha = upscale_alpha(upscaler, file.alpha, (len(upscaled), upscaled.shape[1]))
             if hides_picture(file.image, file.alpha):  # what is visible still gets no fringe from it
-                upscaled = np.where(alpha[..., None] > 0, upscaled, upscale(file.image)[0])
-        result = file.with_image(upscaled, alpha)
+                upscaled = np.where(alpha[..., None] > 0, to_host(upscaled), to_host(upscale(file.image)[0]))
+        result = file.with_image(move(upscaled, device), alpha)
         is_generated = upscaler.generative or bool(upscaler.options.faces)
         text = describe(upscaler.identity, file.image.shape[0], size[0]) if record else None
         return replace(result, record=Record(text, is_generated) if text else None), notes

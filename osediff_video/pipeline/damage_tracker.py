@@ -5,6 +5,7 @@ amount then changes when several groups in a row call for it, and moves to its n
 Blur alone also falls without that wait, in the group before a sharper one: too much sharpening does the most harm.
 """
 
+from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -147,6 +148,32 @@ class DamageTracker:
             self.reported.append((controls, strength))
 
 
+class LiveDamageTracker(DamageTracker):
+    """Mark each frame as it arrives, by the groups before it. A scene begins with what its first two frames show."""
+
+    def marked(self, frames: Iterator[Frame], start: int) -> Iterator[Frame]:  # noqa: ARG002 - it is never resumed
+        before: Controls | None = None
+        held: Controls | None = None
+        group = list[Frame]()
+        estimates = deque[Controls](maxlen=LASTING_GROUPS)
+        for frame in frames:
+            if frame.cut:
+                group.clear()
+                estimates.clear()
+            group.append(frame)
+            if not estimates and len(group) <= 2:
+                before = held = self.judge(group) or held
+            elif len(group) == GROUP_FRAMES:
+                before = held
+                if found := self.judge(group):
+                    estimates.append(found)
+                    held = limit_blur(adopt_changes(held or found, estimates, None), [found])
+                    self.announce(held, self.overall.live_action)
+                group.clear()
+            share = (len(group) + 1) / GROUP_FRAMES
+            yield replace(frame, damage=held and interpolate_damage(before or held, held, share))
+
+
 def list_estimates(groups: Sequence[Group]) -> list[Controls]:
     return [group.found for group in groups if group.found]
 
@@ -188,6 +215,6 @@ def create_tracker(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job
         return found.get(start // plan.segment_frames - 1)
 
     repair = PairRepair(plan.options, upscaler.deinterlacer)
-    return DamageTracker(
+    return (DamageTracker if plan.waits.damage else LiveDamageTracker)(
         plan, upscaler.estimator, upscaler.options, carried, upscaler.report, upscaler.calibration, repair
     )

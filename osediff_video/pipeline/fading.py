@@ -1,5 +1,6 @@
 """Mark each frame with the curves that undo the fading of its scene."""
 
+import math
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 from itertools import pairwise
@@ -32,7 +33,8 @@ class FadingTracker:
         self.job = job
         self.has_reported = False
         fitting = OPENING_PIXELS / (plan.info.height * plan.info.width)
-        self.opening_frames = max(1, int(min(OPENING_S * float(plan.info.frame_rate), fitting)))
+        allowed = math.inf if plan.waits.color_frames is None else 1 + plan.waits.color_frames
+        self.opening_frames = max(1, int(min(OPENING_S * float(plan.info.frame_rate), fitting, allowed)))
 
     @cached_property
     def reel(self) -> Reel:

@@ -6,6 +6,8 @@ from dataclasses import dataclass, replace
 from functools import partial
 from itertools import islice
 
+import numpy as np
+
 from image_core.images import resize_bicubic, with_depth
 from image_core.upscalers.interface import Upscaler
 from osediff_video.media.writing.encoder import EncoderPlan
@@ -18,7 +20,7 @@ from osediff_video.sources.bookmarks import Bookmarks
 from osediff_video.sources.loop import close_loop, is_looping
 from osediff_video.stage import Format, Stage, compute_output_format
 from osediff_video.stages.pace import Pace
-from osediff_video.types import Frame
+from osediff_video.types import Frame, Planes
 from osediff_video.warmup import NEVER, Driver, Link, Span
 
 Numbered = tuple[int, Frame]
@@ -42,6 +44,7 @@ class Pipeline:
     """Decode a video, mark its scenes, and pass it through the stages.
 
     upscaler: the model, for its device and threads. pace: the deadlines of live video; None where frames can wait.
+    downloads: False leaves results on the GPU that has made them.
     """
 
     plan: VideoPlan
@@ -49,6 +52,7 @@ class Pipeline:
     stages: Sequence[Stage]
     upscaler: Upscaler
     pace: Pace | None = None
+    downloads: bool = True
 
     @property
     def context_frames(self) -> int:
@@ -111,7 +115,8 @@ class Pipeline:
             bit_depth = 16
         queued = self.enqueue(frames, count_frame_bytes(self.stages, source), self.stages[-1].queued_frames)
         encoder = self.plan.encoder.intermediate if for_encoder else None
-        finished = map_and_close(partial(finish_frame, bit_depth=bit_depth, encoder=encoder), queued)
+        finish = partial(finish_frame, bit_depth=bit_depth, encoder=encoder, downloads=self.downloads)
+        finished = map_and_close(finish, queued)
         result_bytes = count_picture_bytes(source, source.bit_depth) + count_picture_bytes(current, bit_depth)
         return self.enqueue(finished, result_bytes, MOST_FOR_ENCODER)
 
@@ -149,7 +154,7 @@ def map_and_close[T](work: Callable[..., T], items: Iterable[object]) -> Generat
             items.close()
 
 
-def finish_frame(frame: Frame, bit_depth: int, encoder: EncoderPlan | None = None) -> Frame:
+def finish_frame(frame: Frame, bit_depth: int, encoder: EncoderPlan | None = None, downloads: bool = True) -> Frame:
     """Round a frame and bring it to the host, drop what only stages need, and resize its alpha.
 
     encoder: a frame on a GPU is converted for it there, so that only its planes come down.
@@ -157,8 +162,10 @@ def finish_frame(frame: Frame, bit_depth: int, encoder: EncoderPlan | None = Non
     result = replace(strip_frame(frame), pixels=frame.quantize(bit_depth))
     if encoder and result.device and (planes := encoder.round_planes(result)):
         result = replace(result, pixels=planes)
-    result = replace(result, pixels=result.samples)
+    if downloads:
+        result = replace(result, pixels=result.samples)
     if frame.alpha is None:
         return result
-    samples = result.planes.y if result.planes else result.image
-    return replace(result, alpha=with_depth(resize_bicubic(frame.alpha, *frame.size), samples.dtype))
+    samples = result.rounded.y if isinstance(result.rounded, Planes) else result.rounded
+    dtype = np.uint8 if samples.itemsize == 1 else np.uint16
+    return replace(result, alpha=with_depth(resize_bicubic(frame.alpha, *frame.size), dtype))

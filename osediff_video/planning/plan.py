@@ -32,6 +32,7 @@ from osediff_video.planning.kept_names import resolve_frame_names
 from osediff_video.planning.order import Order, Split
 from osediff_video.planning.other_streams import plan_other_streams, with_window
 from osediff_video.planning.output_format import after_stages, get_format, get_suffix, video_size
+from osediff_video.planning.waits import Waits
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.background import plan_background
 from osediff_video.sources.cropping import CroppedSource
@@ -90,6 +91,7 @@ class VideoPlan:
     split: Split | None = None
     is_private: bool = False
     copies_companions: bool = True
+    waits: Waits = Waits()  # noqa: RUF009 - frozen
 
     @property
     def info(self) -> VideoInfo:

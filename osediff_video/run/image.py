@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import NamedTuple, cast
 
 from image_core.bundle import read_bundle
-from image_core.images import ImageArray
+from image_core.images import ImageArray, factor_between
 from image_core.models.catalogue import EMBEDDED, find_model
 from image_core.models.identity import weights_digest
 from image_core.options.upscale import AsPublished, UpscaleOptions
@@ -23,6 +23,7 @@ from osediff_video.images.restore import check_nothing_is_lost, check_size_fits
 from osediff_video.job.companions.placing import Companions
 from osediff_video.job.content import describe_source
 from osediff_video.job.ending import CompleteRecord, confirm_result, is_finished
+from osediff_video.job.log import log_notes, log_plan
 from osediff_video.job.result_record import ResultRecord
 from osediff_video.job.result_store import find_record
 from osediff_video.migrations.weights import SHIPPED
@@ -72,6 +73,7 @@ def run_image(
         return ImageResult(earlier.notes)
 
     announce("upscaling")
+    log_plan(source, source_size, target, size, model.for_factor(factor_between(source_size, size)).name)
     settings = hash_settings(order, model, as_published)
     record = ResultRecord(content, source.name, settings=settings, has_user_code=has_user_code(order, model))
     companions = Companions(target, source)
@@ -88,7 +90,9 @@ def run_image(
             work.write_animation()
         announce("writing the result")
         work.write(target, result, overwrite, pages, complete)
-    return ImageResult(tuple(dict.fromkeys(work.notes)), file, result.image)
+    notes = tuple(dict.fromkeys(work.notes))
+    log_notes(source, notes)
+    return ImageResult(notes, file, result.image)
 
 
 def is_image_finished(earlier: ResultRecord, order: Order, model: Upscaler, as_published: AsPublished | None) -> bool:

@@ -20,6 +20,7 @@ from osediff_video.job.encoder_pace import encoder_for_device
 from osediff_video.job.ending import CompleteRecord, confirm_result, is_finished
 from osediff_video.job.finalize import count, finish_job
 from osediff_video.job.folder import Job
+from osediff_video.job.log import LOG, log_notes, log_plan
 from osediff_video.job.manifest import Manifest, build_manifest, has_result_settings
 from osediff_video.job.other_container import open_job
 from osediff_video.job.result_record import ResultRecord
@@ -57,6 +58,8 @@ class Result:
     in_time: counts of late frames in live video; None without `realtime`.
     segments: of a split job, those that were surveyed or encoded; `target` is then the job's folder.
     finished_segments: how many of them are encoded.
+    model: name of the model, which for "auto" is the chosen one.
+    height, width: size of the result in pixels.
     """
 
     target: Path
@@ -70,6 +73,9 @@ class Result:
     in_time: InTime | None = None
     segments: range | None = None
     finished_segments: int = 0
+    model: str = ""
+    height: int = 0
+    width: int = 0
 
     @property
     def complete(self) -> bool:
@@ -96,7 +102,8 @@ def run_video(
     if earlier is not None:
         if result := find_finished(plan, earlier, build_manifest(plan, upscaler)):
             confirm_result(earlier, order)
-            return result
+            LOG.info("%s: an earlier run has finished %s", plan.path, plan.target)
+            return replace(result, model=upscaler.name)
         plan, _ = plan_run(replace(order, overwrite=True))
         upscaler = choose_job_model(plan, loaded)
     return run_plan(plan, upscaler, progress, planned, complete)
@@ -106,7 +113,7 @@ def find_finished(plan: VideoPlan, earlier: ResultRecord, manifest: Manifest) ->
     """Return an earlier result if it is the job's; None if it is outdated. Raises OutputError for another job's."""
     has_settings = has_result_settings(earlier.settings, plan, manifest)
     if is_finished(earlier, plan.sources, plan.target, has_settings, manifest.has_user_code):
-        return recall_result(plan.target, earlier)
+        return replace(recall_result(plan.target, earlier), height=plan.height, width=plan.width)
     return None
 
 
@@ -133,10 +140,15 @@ def run_plan(
         with doing("choosing the device"):
             upscaler = move_to_faster_device(upscaler)
     planned(plan, upscaler)
+    size = plan.height, plan.width
+    log_plan(plan.path, plan.source_format.size, plan.target, size, upscaler.name)
+    log_notes(plan.path, plan.notes)
     if isinstance(upscaler, ClipUpscaler):
         report_clip_time(plan, upscaler)
     with staying_awake(upscaler.report), passing_errors(progress) as report:
-        return run_pipe(plan, upscaler, report) if plan.is_piped else run_segments(plan, upscaler, report, complete)
+        result = run_pipe(plan, upscaler, report) if plan.is_piped else run_segments(plan, upscaler, report, complete)
+    log_notes(plan.path, (note for note in result.notes if note not in plan.notes))
+    return replace(result, model=upscaler.name, height=result.height or plan.height, width=result.width or plan.width)
 
 
 def report_clip_time(plan: VideoPlan, model: Upscaler) -> None:
@@ -244,7 +256,8 @@ def job_result(
         ending = finish_job(plan, job, report, complete)
     elapsed_s = before_s + watch.read()
     notes = (*plan.notes, *ending.notes)
-    return Result(ending.path, frames, resumed, elapsed_s, notes, ending.faults, ending.verification)
+    result = Result(ending.path, frames, resumed, elapsed_s, notes, ending.faults, ending.verification)
+    return replace(result, height=plan.height, width=plan.width)  # those of the earlier run, if it was resumed
 
 
 def run_pipe(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None]) -> Result:

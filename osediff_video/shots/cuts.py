@@ -16,9 +16,9 @@ SETTLED = MOST_REACH + 2
 """Frames after which detection no longer depends on where decoding began."""
 
 
-def mark_cuts(frames: Iterable[Frame], rate: Fraction = Fraction(25), is_live: bool = False) -> Iterator[Frame]:
+def mark_cuts(frames: Iterable[Frame], rate: Fraction = Fraction(25), lookahead: int | None = None) -> Iterator[Frame]:
     """Yield the frames with `cut` set on those that begin a scene; runs a few frames behind its input."""
-    for frame, edit in find_edits(frames, rate, is_live):
+    for frame, edit in find_edits(frames, rate, lookahead):
         yield replace(frame, cut=edit is Edit.CUT)
 
 

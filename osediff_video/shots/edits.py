@@ -70,10 +70,14 @@ class Sample(NamedTuple):
     step: Difference | None
 
 
-def find_edits(frames: Iterable[Frame], rate: Fraction, is_live: bool = False) -> Iterator[tuple[Frame, Edit]]:
+def count_reach(rate: Fraction) -> int:
+    return min(max(round(REACH_S * rate), LEAST_REACH), MOST_REACH)
+
+
+def find_edits(frames: Iterable[Frame], rate: Fraction, lookahead: int | None = None) -> Iterator[tuple[Frame, Edit]]:
     """Yield each frame with the edit that leads to it. At most `MOST_REACH` + 1 earlier frames have a say."""
-    reach = min(max(round(REACH_S * rate), LEAST_REACH), MOST_REACH)
-    for frame, near in slide_frames(sample_frames(frames), reach, LIVE_LOOKAHEAD if is_live else reach):
+    reach = count_reach(rate)
+    for frame, near in slide_frames(sample_frames(frames), reach, reach if lookahead is None else lookahead):
         yield frame, classify_step(near)
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from osediff_video.options.video import VideoOptions
 from osediff_video.shots.cuts import SETTLED, mark_cuts, mark_listed_cuts, read_cut_list
+from osediff_video.shots.edits import LIVE_LOOKAHEAD
 from osediff_video.shots.shot_list import read_shot_list
 from osediff_video.types import Frame, VideoInfo
 
@@ -15,7 +16,7 @@ class Scenes:
     """Read the lists of cuts and shots that the options name. Raises MediaError.
 
     known: the numbers of the frames that begin a scene, if the video was read before. wanted: scene changes matter
-    even with `--temporal off`.
+    even with `--temporal off`. lookahead: the later frames that detection reads; None is all that it needs.
     """
 
     def __init__(
@@ -24,9 +25,10 @@ class Scenes:
         known: Sequence[int] | None = None,
         report: Callable[[str], None] = lambda _: None,
         wanted: bool = False,
+        lookahead: int | None = None,
     ) -> None:
         self.known, self.report = known, report
-        self.is_live = options.realtime
+        self.lookahead = LIVE_LOOKAHEAD if options.realtime else lookahead
         self.times = (
             None if options.cuts == "auto" else [] if options.cuts == "off" else read_cut_list(Path(options.cuts))
         )
@@ -68,7 +70,7 @@ class Scenes:
             cuts = set(self.known)
             return (replace(frame, cut=position in cuts) for position, frame in enumerate(frames, begin))
         if self.times is None:
-            return mark_cuts(frames, info.frame_rate, self.is_live)
+            return mark_cuts(frames, info.frame_rate, self.lookahead)
         return mark_listed_cuts(frames, self.times, info)
 
     def with_settings(self, frames: Iterable[Frame], info: VideoInfo, scenes_before: int = 0) -> Iterator[Frame]:

@@ -1,77 +1,181 @@
-"""Read frames that a program already holds, as a source."""
+"""Read frames that a program already holds, as a source, and return their results in kind."""
 
 import math
+from collections import deque
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from fractions import Fraction
-from typing import cast
+from typing import Any
 
-import numpy as np
-from PIL import Image
+from av import VideoFrame
 
+from image_core.arrays.placement import stack
 from image_core.errors import MediaError
-from image_core.images import ImageArray
 from osediff_video.files.suffixes import PIPE
 from osediff_video.images.hdr_stills import SRGB_TAGS
-from osediff_video.images.held import give_image, take_image
+from osediff_video.images.held import give_image, is_batch, take_image
 from osediff_video.images.image_file import ImageFile
-from osediff_video.types import Bookmark, Faults, Frame, Plane, VideoInfo
+from osediff_video.media.writing.samples import rgb_of
+from osediff_video.sources.av_frames import AvFormat, Time
+from osediff_video.stage import Format
+from osediff_video.types import Bookmark, Faults, Frame, VideoInfo
+
+USUAL_RATE = Fraction(25)
 
 
-class ArraySource[Held: (ImageArray, Image.Image)]:
-    """Read arrays or PIL images, all of one size and type, one tick of the time base each.
+class HeldImages:
+    """Convert arrays, tensors or PIL images, which follow each other by one tick. Raises MediaError."""
 
-    They come once, as from a pipe, so that an endless generator can be upscaled in bounded memory.
-    """
-
-    last_sign = math.inf
-    jumps = ()
-
-    def __init__(self, arrays: Iterable[Held], fps: Fraction = Fraction(25)) -> None:
-        """Take the first array to learn size and depth. Raises MediaError when there is none, or it is no image."""
-        self.arrays: Iterator[Held] = iter(arrays)
-        self.faults = Faults()
-        first = next(self.arrays, None)
-        if first is None:
-            raise MediaError("there is no frame to upscale; expected at least one array or PIL image")
-        self.like: Held = first
+    def __init__(self, first: Any, fps: Fraction | None) -> None:
+        self.like = first
         self.first = take_image(first, "frame 0")
         height, width = self.first.image.shape[:2]
+        rate = fps or USUAL_RATE
         self.info = VideoInfo(
             path=PIPE,
             width=width,
             height=height,
-            time_base=1 / fps,
-            frame_rate=fps,
+            time_base=1 / rate,
+            frame_rate=rate,
             frame_count_estimate=None,
             duration_s=None,
-            bit_depth=16 if self.first.image.dtype == np.uint16 else 8,
+            bit_depth=8 * self.first.image.itemsize,
             color=SRGB_TAGS,
             container="arrays",
             alpha=self.first.alpha is not None,
         )
 
+    def take(self, held: Any, number: int) -> Frame:
+        taken = take_image(held, f"frame {number}") if number else self.first
+        check_layout(number, describe_image(taken), describe_image(self.first))
+        return Frame(taken.image, number, 1, taken.alpha)
+
+    def give(self, frame: Frame, output: Format) -> Any:  # noqa: ARG002 - as `HeldAvFrames`
+        return give_image(replace(self.first, image=rgb_of(frame), alpha=frame.alpha), self.like)
+
+
+class HeldAvFrames:
+    """Convert frames of PyAV. The chain gets their own times, counted from the first. Raises MediaError."""
+
+    def __init__(self, first: VideoFrame, fps: Fraction | None) -> None:
+        time = Time.from_frame(first)
+        duration_s = time.duration * time.time_base
+        rate = fps or (1 / duration_s if duration_s > 0 else USUAL_RATE)
+        self.format = AvFormat(first, rate)
+        self.layout = describe_av_frame(first)
+        self.start_s = (time.pts or 0) * time.time_base
+        self.end = 0
+        self.times = deque[tuple[int, Time]]()
+        self.info = VideoInfo(
+            path=PIPE,
+            width=first.width,
+            height=first.height,
+            time_base=time.time_base if time.pts is not None and time.time_base else 1 / rate,
+            frame_rate=rate,
+            frame_count_estimate=None,
+            duration_s=None,
+            bit_depth=self.format.bit_depth,
+            color=self.format.color,
+            container="arrays",
+            alpha=self.format.has_alpha,
+        )
+
+    def take(self, held: Any, number: int) -> Frame:
+        check_layout(number, describe_av_frame(held), self.layout)
+        time = Time.from_frame(held)
+        self.times.append((number, time))
+        time_base = self.info.time_base
+        duration = max(1, round(1 / (self.info.frame_rate * time_base)))
+        pts = self.end
+        if time.pts is not None and time.time_base:
+            pts = round((time.pts * time.time_base - self.start_s) / time_base)
+        self.end = pts + duration
+        return replace(self.format.take(held), pts=pts, duration=duration)
+
+    def give(self, frame: Frame, output: Format) -> VideoFrame:
+        while self.times[0][0] < frame.index:
+            self.times.popleft()
+        time = self.times[0][1]
+        if output.is_retimed or output.frame_rate != self.info.frame_rate:
+            time = Time(frame.pts + round(self.start_s / output.time_base), frame.duration, output.time_base)
+        return self.format.give(frame, time)
+
+
+class ArraySource:
+    """Read frames or batches of them, all of one size and type.
+
+    They come once, as from a pipe, so that an endless generator can be upscaled in bounded memory.
+    error: what has ended the frames, to be raised after the results of those before it.
+    """
+
+    last_sign = math.inf
+    jumps = ()
+
+    def __init__(self, frames: Iterable[Any], fps: Fraction | None = None) -> None:
+        """Take the first frame to learn size and depth. Raises MediaError when there is none, or it is no image."""
+        self.faults = Faults()
+        self.error: Exception | None = None
+        self.batch_ends = deque[int]()
+        self.held = self.split_batches(frames)
+        self.like = next(self.held, None)
+        if self.like is None:
+            raise MediaError("there is no frame to upscale; expected at least one")
+        self.is_batched = bool(self.batch_ends)
+        self.kind = (HeldAvFrames if isinstance(self.like, VideoFrame) else HeldImages)(self.like, fps)
+        self.info = self.kind.info
+        self.first = self.kind.take(self.like, 0)
+
+    def split_batches(self, items: Iterable[Any]) -> Iterator[Any]:
+        count = 0
+        for item in items:
+            frames = item if is_batch(item) else [item]
+            count += len(frames)
+            if is_batch(item) and len(frames):
+                self.batch_ends.append(count)
+            yield from frames
+
     def frames(self, skip: int = 0, bookmark: Bookmark | None = None) -> Iterator[Frame]:  # noqa: ARG002 - no need here
-        """Yield every frame after the first `skip`. Raises MediaError for one of another size or type."""
+        """Yield every frame after the first `skip`, until the source raises or a frame is not like the first."""
         if skip == 0:
-            yield Frame(self.first.image, 0, 1, self.first.alpha)
-        for number, held in enumerate(self.arrays, 1):
-            if number < skip:
+            yield self.first
+        try:
+            for number, held in enumerate(self.held, 1):
+                if number >= skip:
+                    yield self.kind.take(held, number)
+        except Exception as error:
+            self.error = error
+
+    def give_results(self, frames: Iterable[Frame], output: Format) -> Iterator[Any]:
+        """Yield results as the kind of object that the first frame was, in batches if that was. Raises `error`."""
+        batch = []
+        for frame in frames:
+            result = self.kind.give(frame, output)
+            if not self.is_batched:
+                yield result
                 continue
-            taken = take_image(held, f"frame {number}")
-            if describe_layout(taken) != describe_layout(self.first):
-                raise MediaError(
-                    f"frame {number}: is {describe_layout(taken)}, but the first is {describe_layout(self.first)}; "
-                    "expected one size and type"
-                )
-            yield Frame(taken.image, number, 1, taken.alpha)
-
-    def give_frame(self, image: ImageArray, alpha: Plane | None) -> Held:
-        """Return a result as the kind of object that the first frame was."""
-        return cast(Held, give_image(replace(self.first, image=image, alpha=alpha), self.like))
+            batch.append(result)
+            if self.batch_ends and frame.index + 1 >= self.batch_ends[0]:
+                self.batch_ends.popleft()
+                yield stack(batch)
+                batch = []
+        if batch:
+            yield stack(batch)
+        if self.error:
+            raise self.error
 
 
-def describe_layout(taken: ImageFile) -> str:
+def check_layout(number: int, own: str, first: str) -> None:
+    if own != first:
+        raise MediaError(f"frame {number}: is {own}, but the first is {first}; expected one size and type")
+
+
+def describe_image(taken: ImageFile) -> str:
     height, width = taken.image.shape[:2]
     color = "grey" if taken.is_grey else "RGB"
     return f"{width} x {height} of {taken.image.dtype} {color}{'' if taken.alpha is None else ' with alpha'}"
+
+
+def describe_av_frame(held: object) -> str:
+    if not isinstance(held, VideoFrame):
+        return f"a {type(held).__name__}"
+    return f"{held.width} x {held.height} of {held.format.name}"

@@ -59,10 +59,10 @@ def test_sizes_may_differ_and_16_bit_grey_keeps_its_tone(lite):
         (2 * TENSORS - 1, {}, "0 to 1, got -1"),
         (255 * TENSORS, {}, "0 to 1, got 0 to 255"),
         (TENSORS * torch.nan, {}, "NaN"),
-        (TENSORS.permute(0, 2, 3, 1), {}, r"\(B, 3, H, W\)"),
-        (TENSORS.numpy(), {}, r"\(B, H, W, 3\)"),
+        (TENSORS.permute(0, 2, 3, 1), {}, r"\(N, 3, H, W\)"),
+        (TENSORS.numpy(), {}, r"\(N, H, W, 3\)"),
         (TENSORS[:0], {}, "shape"),
-        (TENSORS.long(), {}, "int64"),
+        (TENSORS.long() + 256, {}, "int64"),
         ([], {}, "empty"),
         ("a cat", {}, "got str"),
         (IMAGES, {"prompt": [""]}, "1 prompts for 2"),
@@ -135,11 +135,36 @@ def test_a_saved_model_has_the_trained_weights(tiny_bundle, tmp_path, name, dtyp
     if dtype == torch.float32:
         loaded = load_upscaler(tmp_path, device="cpu", precision="fp32")(IMAGES)
         assert np.abs(np.stack(pipe(IMAGES).images).astype(int) - loaded).max() <= 1
-    with pytest.raises(OutputError, match="exists"):
-        pipe.save_pretrained(tmp_path)
 
 
-@pytest.mark.parametrize("images", [TENSORS, [TENSORS[0]], IMAGES[0], [IMAGES[0] / 255]])
-def test_an_upscaler_names_what_takes_other_images(images):
-    with pytest.raises(TypeError, match="OSEDiffPipeline"):
+@pytest.mark.parametrize("name", ["lite", "sd21"])
+def test_a_model_is_saved_again_into_its_own_folder_and_into_no_other(tiny_bundle, tmp_path, name):
+    pipe = OSEDiffPipeline.from_pretrained("lite" if name == "lite" else tiny_bundle.path)
+    folder = tmp_path / "mine"
+    pipe.save_pretrained(folder)
+    (folder / "notes.txt").write_text("kept")
+    for saving in (pipe, loaded := OSEDiffPipeline.from_pretrained(folder), loaded):
+        with torch.no_grad():
+            next(saving.unet.parameters()).add_(0.01)
+        saving.save_pretrained(folder)
+        saved = OSEDiffPipeline.from_pretrained(folder)
+        torch.testing.assert_close(saved.unet.state_dict(), saving.unet.state_dict())
+    assert loaded(IMAGES).images and (folder / "notes.txt").read_text() == "kept"
+    assert not list(tmp_path.rglob(".*"))
+    for other in (tmp_path, folder):
+        with pytest.raises(OutputError, match="exists"):
+            OSEDiffPipeline.from_pretrained("lite-faithful").save_pretrained(other)
+
+
+def test_a_generator_is_taken_as_in_diffusers():
+    pipe = OSEDiffPipeline.from_pretrained("lite")
+    seeded = pipe(TENSORS, generator=torch.Generator().manual_seed(1), output_type="pt").images
+    assert torch.equal(seeded, pipe(TENSORS, generator=[torch.Generator()] * 2, output_type="pt").images)
+    with pytest.raises(TypeError, match=r"^generator"):
+        pipe(TENSORS, generator=1)
+
+
+@pytest.mark.parametrize("images", ["in.png", [None]])
+def test_an_upscaler_names_what_it_takes(images):
+    with pytest.raises(TypeError, match="tensor"):
         load_upscaler("lite")(images)

@@ -110,7 +110,9 @@ def test_what_is_given_to_upscale_reaches_the_job(video, tmp_path, monkeypatch):
     assert result == "the result"
     ((words, named),) = loaded
     assert words == ("lite", expected)
-    assert named.items() >= {"device": "cpu", "precision": "bf16", "report": progress}.items()
+    assert named.items() >= {"device": "cpu", "precision": "bf16"}.items()
+    named["report"]("a message")
+    assert done.pop() == "a message"
     assert asked == [Order(video, tmp_path / "out.mkv", 3.0, how, options, overwrite=True, restart=True)]
     assert done == ["the plan", "the progress"]
 

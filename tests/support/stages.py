@@ -7,7 +7,7 @@ from types import SimpleNamespace
 from image_core.arrays.color import ColorStats
 from image_core.images import with_depth
 from image_core.options.upscale import UpscaleOptions
-from image_core.upscalers.interface import BlendProfile
+from image_core.upscalers.traits import BlendProfile
 from osediff_video.options.video import VideoOptions
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Format

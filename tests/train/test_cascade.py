@@ -14,7 +14,8 @@ from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.models.load_generator import load_generator
 from image_core.models.onnx_file import read_plain
 from image_core.options.upscale import Draws
-from image_core.upscalers.interface import BlendProfile, Request
+from image_core.upscalers.interface import Request
+from image_core.upscalers.traits import BlendProfile
 from image_core.upscalers.uncertainty import measure_spread
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale_frames
 from osediff_video.chain import build_pipeline

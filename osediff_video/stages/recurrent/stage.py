@@ -61,12 +61,19 @@ class Restore(Stage):
     """Run the network after `Motion`, and resample its result to `size`. Raises NotFiniteError.
 
     model: for the whole video, and for scenes whose own model has no first stage. siting: of the encoder's chroma.
+    reads_next: False leaves the network only the earlier frames.
     """
 
     pace: Pace | None = None
 
     def __init__(
-        self, model: CompactUpscaler, scenes: SceneOverrides, source: Format, size: Size, siting: tuple[float, float]
+        self,
+        model: CompactUpscaler,
+        scenes: SceneOverrides,
+        source: Format,
+        size: Size,
+        siting: tuple[float, float],
+        reads_next: bool = True,
     ) -> None:
         self.model, self.scenes, self.source, self.size, self.siting = model, scenes, source, size, siting
         options = scenes.usual.options
@@ -74,7 +81,7 @@ class Restore(Stage):
         self.is_recurrent = options.temporal != "off" and fuses
         self.reuses = self.is_recurrent and options.reuse and not options.realtime
         self.context = WARMUP_FRAMES if self.is_recurrent else 0
-        self.lookahead = LONGEST_HOLD if self.reuses else int(self.is_recurrent)
+        self.lookahead = LONGEST_HOLD if self.reuses else int(self.is_recurrent and reads_next)
         self.frame_bytes = OUTPUT_BYTES * source.height * source.width
         self.buffers: dict[str, Any] = {}
 

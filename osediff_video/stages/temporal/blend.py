@@ -12,7 +12,7 @@ from image_core.arrays.filters import stretch
 from image_core.arrays.placement import gather, move_together
 from image_core.images import with_depth
 from image_core.upscalers.arrays import restore_tones
-from image_core.upscalers.interface import BlendProfile
+from image_core.upscalers.traits import BlendProfile
 from osediff_video.flow.matching import SQUARE, Match
 from osediff_video.flow.warp import measure_length, resize_to_blocks, warp, warp_blocks
 from osediff_video.opencv import resize

@@ -16,7 +16,7 @@ from image_core.images import ImageArray
 from image_core.upscalers.interface import Prediction, Request, Size, Upscaler
 from osediff_video.flow.estimate import count_flow_threads
 from osediff_video.planes.picture import Picture
-from osediff_video.prefetch import QUEUE_BYTES, map_ahead, parallel_map
+from osediff_video.prefetch import QUEUE_BYTES, is_in_step, map_ahead, parallel_map
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.shots.prompts import ScenePrompts
 from osediff_video.stage import Format, Stage, describe_place
@@ -75,7 +75,7 @@ class Detail(Stage):
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         count = self.count_batch(self.model)
         batches = self.batch(mark_unchanged(frames, count > 1))
-        overlaps = self.may_overlap and has_room_to_overlap(self.source, self.size, count)
+        overlaps = self.may_overlap and not is_in_step() and has_room_to_overlap(self.source, self.size, count)
         trim_frames = max(TRIM_FRAMES, TRIM_PIXELS // (self.size[0] * self.size[1]))
         with closing(self.run_overlapped(batches) if overlaps else self.run_on_workers(batches)) as results:
             for number, frame in enumerate(results, 1):
@@ -93,7 +93,7 @@ class Detail(Stage):
             yield from chain.from_iterable(finished)
 
     def run_on_workers(self, batches: Iterator[Marked]) -> Generator[Frame]:
-        workers = self.model.workers.count
+        workers = 1 if is_in_step() else self.model.workers.count
         pixels = self.size[0] * self.size[1]
         waiting = deque[tuple[Frame, Wait | None]]()
         # without skipped frames, every second worker has one more frame to start with; more would only take memory
@@ -145,7 +145,7 @@ class Detail(Stage):
             yield batch
 
     def count_batch(self, model: Upscaler) -> int:
-        return model.scheduler.count_batch(*self.size)
+        return 1 if is_in_step() else model.scheduler.count_batch(*self.size)
 
     def make_call(self, batch: Marked) -> Call:
         frames = list_new_frames(batch)

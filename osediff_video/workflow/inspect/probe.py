@@ -82,16 +82,10 @@ def probe(
     source: what to look at; nothing is written.
     target: path of the result, or a folder that would hold it; None is beside the source.
     model: name or folder of the model, which advises the scale.
-    scale: output size / input size, 1 to 8; None is as in `upscale`.
-    size: "1080p", "4k", a short side in pixels, or WIDTHxHEIGHT, in place of the scale.
-    overwrite: an existing target may be replaced.
-    video: settings for reading the video.
-    encoding: settings of the encoder.
-    options: as in `upscale`.
     report: called with a note on each option that has no effect with the model.
+    scale, size, overwrite, video, encoding, options: as in `upscale`.
 
-    Raises ValueError for a wrong argument, and an `OseDiffError` for a source, target or option that `upscale`
-    refuses before it loads the model.
+    Raises what `upscale` raises before it loads the model.
     """
     origin, video = as_path(source, "source"), video or VideoOptions()
     video = video if scale is None else replace(video, auto_size=False)

@@ -85,7 +85,7 @@ def still(
     overwrite: as in `upscale`.
     report: called with a sentence when the work begins.
 
-    Raises ValueError for a wrong argument, and an `OseDiffError` for a moment or crop that the video does not have.
+    Raises an `OseDiffError` for a moment or crop that the video does not have.
     """
     origin, output = as_path(source, "source"), as_path(target, "target")
     check_range("at_s", float(at_s), 0, math.inf)

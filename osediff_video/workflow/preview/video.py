@@ -111,8 +111,6 @@ def preview(
     precision: as in `upscale`.
     progress: called after every frame, and with an `activity` before and after them. What it raises stops the preview.
     report: as in `upscale`.
-
-    Raises an `OseDiffError` for everything that `upscale` refuses.
     """
     origin, output = as_path(source, "source"), as_path(folder, "folder")
     refuse_clips(origin)
@@ -121,7 +119,7 @@ def preview(
     is_open = leaves_scale_open(model, None, options)
     backend = Backend(device, precision)
     model, options = adopt_module(model, options, backend, report)
-    settings = complete_options(model, None, None if isinstance(model, Upscaler) else options)
+    settings = complete_options(model, None, options)
     if is_open and not (is_image or video.effective_size):
         settings = replace(settings, scale=fit_factor(origin, settings.scale, video))
     of_video = None if is_image else video

@@ -147,10 +147,6 @@ def mixed_folder(folder):
     return open_source(folder, VideoOptions())[0]
 
 
-def mixed_arrays(_):
-    return ArraySource([sample_image(0), sample_image(1, 20, 20)])
-
-
 def broken_animation(folder):
     animation(folder)
     data = (folder / "in.webp").read_bytes()
@@ -158,8 +154,8 @@ def broken_animation(folder):
     return open_source(folder / "in.webp", VideoOptions())[0]
 
 
-@pytest.mark.parametrize("build", [broken_video, mixed_folder, mixed_arrays, broken_animation, lambda f: open_source(
-    f / "none.mkv", VideoOptions())[0]], ids=["video", "folder", "arrays", "animation", "nothing"])  # fmt: skip
+@pytest.mark.parametrize("build", [broken_video, mixed_folder, broken_animation, lambda f: open_source(
+    f / "none.mkv", VideoOptions())[0]], ids=["video", "folder", "animation", "nothing"])  # fmt: skip
 def test_what_cannot_be_read_is_a_typed_error_of_one_line(build, tmp_path):
     with pytest.raises(OseDiffError) as caught:
         list(build(tmp_path).frames())

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from image_core.upscalers.interface import BlendProfile
+from image_core.upscalers.traits import BlendProfile
 from osediff_video.flow.matching import match_images
 from osediff_video.flow.warp import measure_length
 from osediff_video.shots.cuts import mark_cuts

@@ -8,8 +8,9 @@ import pytest
 import torch
 
 from image_core.options.upscale import UpscaleOptions
-from image_core.upscalers.interface import BlendProfile, Request
+from image_core.upscalers.interface import Request
 from image_core.upscalers.load import load_bundle
+from image_core.upscalers.traits import BlendProfile
 from osediff_video import upscale_frames
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions

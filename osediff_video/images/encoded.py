@@ -1,0 +1,37 @@
+"""Read the bytes of an image file that is in memory, and encode its result in the same format."""
+
+from dataclasses import replace
+
+from image_core.errors import OutputError
+from osediff_video.images import png
+from osediff_video.images.decode import decode, first_line
+from osediff_video.images.image_file import ImageFile, encode_image, reporting_damage, wrap_decoded
+from osediff_video.images.pixel_limit import read_without_pixel_limit
+from osediff_video.metadata.tiff_block import SIGNATURES
+
+SUFFIXES = {png.SIGNATURE: ".png", b"\xff\xd8": ".jpg", b"RIFF": ".webp", b"BM": ".bmp", SIGNATURES: ".tif"}
+"""The formats that can be written, by the first bytes of a file."""
+
+
+def read_encoded(data: bytes, name: str) -> ImageFile:
+    """Do as `read_image`, for the first page or frame. name: what errors call it. Raises ImageError."""
+    with reporting_damage(name):
+        file = wrap_decoded(read_without_pixel_limit(decode, data))
+    if not file.pages:
+        return file
+    return replace(file, notes=(*file.notes, "only the first page is upscaled; pass a path to get all"))
+
+
+def choose_suffix(data: bytes) -> str:
+    """Return the suffix of a file's format; that of PNG if it cannot be written."""
+    if data[4:8] == b"ftyp" and b"avif" in data[8:40]:
+        return ".avif"
+    return next((suffix for start, suffix in SUFFIXES.items() if data.startswith(start)), ".png")
+
+
+def encode_result(result: ImageFile, suffix: str) -> bytes:
+    """Return the file of a `fitted` image. Raises OutputError."""
+    try:
+        return encode_image(result, suffix)
+    except (OSError, ValueError) as error:
+        raise OutputError(f"the result cannot be encoded as {suffix}: {first_line(error)}") from error

@@ -1,0 +1,163 @@
+"""A live source: results follow within a bound, and a source that fails loses no frame."""
+
+import threading
+from collections.abc import Iterator
+from unittest.mock import patch
+
+import cv2
+import numpy as np
+import pytest
+
+from osediff_video import MediaError, Stage, UpscaleOptions, VideoOptions, load_upscaler, upscale_frames
+from osediff_video.prefetch import look_ahead
+from tests.support.devices import CHAINS, load_chain, write_inputs
+
+pytestmark = pytest.mark.integration
+
+BUNDLED = ["lite", "lite-faithful", "lite-x2", "lite-x2-faithful", "lite-x2-fast", "lite-x2-small"]
+
+
+def make_pan(count, noise=3, size=(32, 48)):
+    """Return a noisy pan with repeated frames and a scene change."""
+    draw = np.random.default_rng(0)
+    frames = []
+    for number in range(count):
+        cells = np.random.default_rng(number >= 0.7 * count).integers(40, 215, (8, 24, 3), np.uint8)
+        scene = cv2.resize(cells, (size[1] + count, size[0]), interpolation=cv2.INTER_CUBIC)
+        image = scene[:, number : number + size[1]] + draw.normal(0, noise, (*size, 3))
+        frames.append(frames[-1] if number in (3, 4) else image.clip(0, 255).astype(np.uint8))
+    return frames
+
+
+def measure_delay(frames, **arguments):
+    """Return the most frames that were read beyond the one of a result, as on a machine with many cores."""
+    read = []
+
+    def source():
+        for frame in frames:
+            read.append(frame)
+            yield frame
+
+    with patch("osediff_video.flow.estimate.default_threads", lambda: 16):
+        delays = [len(read) - done for done, _ in enumerate(upscale_frames(source(), **arguments), 1)]
+    assert len(delays) == len(frames)
+    return max(delays)
+
+
+@pytest.mark.pairwise
+@pytest.mark.parametrize("bound", [0, 1, 2, 8])
+@pytest.mark.parametrize("name", [*BUNDLED[::2], *(pytest.param(one, marks=pytest.mark.slow) for one in BUNDLED[1::2])])
+def test_results_are_never_further_behind_than_the_bound_while_the_source_waits(name, bound):
+    frames = make_pan(12)
+    allowed = threading.Semaphore(bound + 1)
+
+    def camera():
+        for frame in frames:
+            assert allowed.acquire(timeout=60), "the source waits for a result that waits for the source"
+            yield frame
+
+    count = 0
+    for _ in upscale_frames(camera(), model=name, max_delay_frames=bound):
+        count += 1
+        allowed.release()
+    assert count == len(frames)
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    return write_inputs(tmp_path_factory.mktemp("chains"))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("bound", [0, 9, 14])
+@pytest.mark.parametrize("name", CHAINS)
+def test_every_kind_of_model_keeps_the_bound(folder, name, bound):
+    video = VideoOptions(**{key: value for key, value in CHAINS[name][4].items() if bound or key != "detail_every"})
+    model = load_chain(folder, name, "cpu")
+    assert measure_delay(make_pan(20), model=model, video=video, max_delay_frames=bound) <= bound
+
+
+class Ahead(Stage):
+    lookahead = 3
+
+    def run(self, frames: Iterator) -> Iterator:
+        return (frame for frame, _ in look_ahead(frames, self.lookahead))
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        {"stages": [Ahead()]},
+        {"video": VideoOptions(dedot=True)},
+        {"video": VideoOptions(deflicker=True, despot=True)},
+        pytest.param({"video": VideoOptions(stabilize=True)}, marks=pytest.mark.slow),
+    ],
+)
+def test_settings_that_wait_name_the_bound_that_they_keep(arguments):
+    with pytest.raises(ValueError, match=r"^max_delay_frames: these settings need") as caught:
+        upscale_frames(make_pan(1), model="none", max_delay_frames=2, **arguments)
+    needed = int(str(caught.value).split()[4].rstrip(","))
+    assert measure_delay(make_pan(needed + 8), model="none", max_delay_frames=needed, **arguments) <= needed
+
+
+def test_colours_are_restored_within_the_bound():
+    assert measure_delay(make_pan(8), model="none", options=UpscaleOptions(1, restore_color=1), max_delay_frames=5) == 5
+
+
+@pytest.mark.parametrize("name", ["lite-x2", pytest.param("lite", marks=pytest.mark.slow)])
+def test_a_generous_bound_gives_the_frames_of_no_bound(name):
+    frames = make_pan(12)
+    model = load_upscaler(name, device="cpu")
+    bounded = upscale_frames(frames, model=model, max_delay_frames=40)
+    assert np.array_equal(list(bounded), list(upscale_frames(frames, model=model)))
+
+
+def test_noise_is_removed_without_any_delay():
+    size = 128, 160
+    noisy = make_pan(10, 12, size)
+    clean = np.stack(make_pan(10, 0, size))
+
+    def measure_error(**arguments):
+        results = upscale_frames(noisy, model="lite-x2", max_delay_frames=0, **arguments)
+        reduced = [cv2.resize(result, size[::-1], interpolation=cv2.INTER_AREA) for result in results]
+        return np.abs(np.stack(reduced).astype(int) - clean).mean()
+
+    assert measure_error() < 0.6 * measure_error(options=UpscaleOptions(2, denoise=0, deblur=0, dehalo=0, deblock=0))
+
+
+@pytest.mark.parametrize("bound", [None, 2])
+@pytest.mark.parametrize("error", [ConnectionError("dropped"), None])
+def test_all_received_frames_come_out_before_the_error_of_the_source(bound, error):
+    frames = make_pan(10)
+
+    def source():
+        yield from frames
+        if error:
+            raise error
+        yield frames[0][:8]
+
+    results = []
+    with pytest.raises(ConnectionError if error else MediaError) as caught:
+        results.extend(upscale_frames(source(), model="fast", max_delay_frames=bound))
+    assert error in (None, caught.value)
+    assert np.array_equal(results, list(upscale_frames(frames, model="fast", max_delay_frames=bound)))
+
+
+def test_a_bounded_source_is_read_in_the_callers_thread_and_not_after_close():
+    threads = []
+
+    def camera():
+        for frame in make_pan(10):
+            threads.append(threading.get_ident())
+            yield frame
+
+    results = upscale_frames(camera(), model="lite", max_delay_frames=2)
+    next(results)
+    results.close()
+    assert threads == [threading.get_ident()] * 3
+
+
+@pytest.mark.parametrize(("bound", "error"), [(-1, ValueError), (1.5, TypeError), ("2", TypeError)])
+def test_a_wrong_bound_is_named(bound, error):
+    with pytest.raises(error, match=r"^max_delay_frames"):
+        upscale_frames(make_pan(1), max_delay_frames=bound)
