@@ -73,6 +73,7 @@ def gui(
         return
 
     from cli.web_ui.folders import LOOPBACK
+    from cli.web_ui.queue import logging_errors
     from cli.web_ui.serve import RunsAlreadyError, serve
 
     def ready(address: str) -> None:
@@ -88,7 +89,8 @@ def gui(
         if host not in LOOPBACK and not open_browser:  # a service must not report that it has started
             raise
         say(f"{error.access.add_token(error.address)} is running already; opening it")
-        click.launch(error.access.add_code(error.address))
+        with logging_errors():  # the printed address works all the same
+            click.launch(error.access.write_redirect(error.address))
     except ImportError as error:
         raise ModelNotFoundError(f"the web UI: {import_complaint(error, 'gui')}") from error
     except KeyboardInterrupt:  # while it starts, or a second one while it stops

@@ -1,6 +1,8 @@
 """Store the entries of the queue, each in a small file."""
 
 import json
+import os
+import secrets
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
@@ -15,11 +17,15 @@ State = Literal["waiting", "running", "paused", "done", "failed"]
 OPEN: tuple[State, ...] = ("waiting", "running", "paused")
 
 
+def create_nonce() -> str:
+    return secrets.token_hex(6)
+
+
 @dataclass
 class Entry:
     """Hold one request and how far it is.
 
-    number: counts up as requests are added.
+    number: counts up as requests are added; after a restart, that of a cleared one may come again.
     stamp: size and time of the source when it was queued; another one means another file.
     lines: what happened, in sentences.
     ok: finished and verified.
@@ -32,6 +38,7 @@ class Entry:
     origin: name of the earlier release's queue that it was taken from.
     has_other_job, has_damaged_source: as in `Outcome`.
     paused_with: number of the running job whose pause has paused this one too.
+    nonce: tells it from every other job that has had its number.
     """
 
     number: int
@@ -51,6 +58,12 @@ class Entry:
     has_other_job: bool = False
     has_damaged_source: bool = False
     paused_with: int = 0
+    nonce: str = field(default_factory=create_nonce)
+
+    @property
+    def identity(self) -> str:
+        """Return the name of the job in addresses, which no other job ever gets."""
+        return f"{self.number}-{self.nonce}"
 
     @property
     def place(self) -> float:
@@ -65,6 +78,10 @@ class Entry:
     def has_result(self) -> bool:
         """Return whether the job has made a result, if only of what could be read."""
         return self.state == "done" or self.has_damaged_source
+
+    @property
+    def has_source(self) -> bool:
+        return os.path.exists(self.request.source)  # noqa: PTH110 - never raises
 
     @property
     def kept_share(self) -> float:
@@ -145,6 +162,7 @@ def parse_entry(number: int, values: dict[str, Any]) -> tuple[Entry, list[str]]:
         has_other_job=bool(values["has_other_job"]),
         has_damaged_source=bool(values["has_damaged_source"]),
         paused_with=int(values["paused_with"]),
+        nonce=str(values["nonce"]),
     )
     return entry, unknown
 
@@ -160,8 +178,10 @@ def stamp_of(source: Path) -> tuple[int, int]:
     """Return size and time of change of a source. Raises MediaError for a missing one."""
     try:
         status = source.stat()
+    except FileNotFoundError as error:
+        raise MediaError(f"{source}: no such file; it was moved or deleted") from error
     except OSError as error:
-        raise MediaError(f"{source}: no such file ({error.strerror})") from error
+        raise MediaError(f"{source}: cannot be read ({error.strerror})") from error
     return status.st_size, status.st_mtime_ns
 
 

@@ -163,7 +163,7 @@ def entry_facts(
     actions = {"done": [*of_result, "log"], "failed": of_failure, "paused": ["resume"]}.get(entry.state)
     has_failed = entry.state == "failed" and not entry.is_damaged
     return {
-        "number": entry.number,
+        "id": entry.identity,
         "name": Path(entry.request.source).name if has_failed else target.name,
         "place": str(target),
         "source": entry.request.source,

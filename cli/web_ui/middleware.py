@@ -6,7 +6,7 @@ import re
 from typing import Any
 
 from starlette.requests import HTTPConnection
-from starlette.responses import PlainTextResponse, RedirectResponse, Response
+from starlette.responses import HTMLResponse, Response
 
 from cli.web_ui.access import Access
 
@@ -16,11 +16,21 @@ HEADERS = [
     (b"x-content-type-options", b"nosniff"),
     (b"cache-control", b"no-cache"),  # after an upgrade, old scripts must not meet a new server
 ]
-COOKIE_LIFE_S = 400 * 24 * 3600  # the most that browsers accept
+PUBLIC = ("/static/entrance.js", "/static/access.js")
 NO_TOKEN = (
     "This web UI is private. Open the address with the token that osediff-video gui printed when it started. "
     "To see it again, run the same command in a terminal. The browser must accept cookies."
 )
+ENTRANCE = """<!doctype html>
+<html lang="en">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta name="color-scheme" content="dark">
+<title>osediff-video</title>
+<link rel="icon" href="data:,">
+<script type="module" src="{top}static/entrance.js"></script>
+<body data-name="{name}" data-token="{token}"><p hidden>{message}</p></body>
+</html>
+"""
 
 
 def answer(values: Any, status: int = 200) -> Response:
@@ -65,26 +75,34 @@ class SameOriginOnly:
 
 
 class OwnerOnly:
-    """Refuse every request without the token, and move a token or a code from the address into a cookie."""
+    """Refuse every request without the token or the cookie, and give both to a browser with the token or a code."""
 
     def __init__(self, app: Any, access: Access) -> None:
         self.app = app
         self.access = access
 
     async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
-        request = HTTPConnection(scope)
-        query = request.query_params
-        # the code first: it must be used up even where the cookie would do
-        has_code = self.access.redeem(query.get("code", ""))
-        tokens = query.get("token", ""), request.cookies.get(self.access.cookie, "")
-        handler = self.app
-        if not (has_code or any(map(self.access.accepts, tokens))):
-            is_script = scope["path"].startswith("/api/")
-            handler = answer({"error": NO_TOKEN}, 403) if is_script else PlainTextResponse(NO_TOKEN, 403)
-        elif scope["path"] == "/" and query.keys() & {"token", "code"}:
-            handler = RedirectResponse("./", 303)
-            handler.set_cookie(self.access.cookie, self.access.token, COOKIE_LIFE_S, httponly=True, samesite="lax")
-        await handler(scope, receive, send)
+        await self.choose_handler(HTTPConnection(scope))(scope, receive, send)
+
+    def choose_handler(self, request: HTTPConnection) -> Any:
+        access = self.access
+        path = request.scope["path"]
+        has_token = access.is_token(request.query_params.get("token", ""))
+        if path == "/" and (has_token or access.redeem(request.query_params.get("code", ""))):
+            response = self.build_entrance(path, access.token)
+            response.set_cookie(access.name, access.session, httponly=True, samesite="lax")
+            return response
+        if has_token or access.is_session(request.cookies.get(access.name, "")) or path in PUBLIC:
+            return self.app
+        if path.startswith("/api/"):
+            return answer({"error": NO_TOKEN, "sign_in": access.name}, 403)
+        return self.build_entrance(path)
+
+    def build_entrance(self, path: str, token: str = "") -> Response:
+        """Return the page that stores the token, or that signs in with a stored one."""
+        top = "../" * (path.count("/") - 1)  # a proxy may add a prefix
+        text = ENTRANCE.format(top=top, name=self.access.name, token=token, message=NO_TOKEN)
+        return HTMLResponse(text, 200 if token else 403, {"cache-control": "no-store"})
 
 
 class QuietStop:

@@ -17,6 +17,7 @@ ADDED_TO_ENTRIES = {
     "has_other_job": False,
     "has_damaged_source": False,
     "paused_with": 0,
+    "nonce": "0",
 }
 
 

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 from functools import partial
+from itertools import count
 from pathlib import Path
 
 from filelock import Timeout
@@ -87,6 +88,7 @@ class Queue:
         except Timeout:
             raise OutputError(f"{folder}: a web UI with these folders is already running; use it, or stop it") from None
         self._load()
+        self.numbers = count(max(self.entries, default=0) + 1)
         self.thread = threading.Thread(target=self._run, name="queue", daemon=True)
 
     def __enter__(self) -> Queue:
@@ -107,7 +109,7 @@ class Queue:
         with self.changed:
             if any(one.request.target == request.target and one.state in OPEN for one in self.entries.values()):
                 raise OutputError(f"{Path(request.target).name}: is in the queue already")
-            entry = Entry(max(self.entries, default=0) + 1, request, stamp)
+            entry = Entry(next(self.numbers), request, stamp)
             failed = self._list_outdated(entry, "failed")
             entry.begun = any(old.begun for old in failed)  # so that cancelling discards their segments
             try:
@@ -228,6 +230,13 @@ class Queue:
         """Return the entries in their order."""
         with self.changed:
             return sorted(self.entries.values(), key=lambda entry: entry.place)
+
+    def find_number(self, identity: str) -> int:
+        """Return the number of a job. Raises OutputError if it has left the queue."""
+        for entry in self.listed():
+            if entry.identity == identity:
+                return entry.number
+        raise OutputError("this job is no longer in the queue")
 
     def find_missing_folder(self, entry: Entry) -> Path | None:
         """Return the folder for lack of which the queue has passed over a request."""

@@ -19,6 +19,7 @@ from cli.web_ui.access import Access
 from cli.web_ui.actions import STATIC, Actions
 from cli.web_ui.browsing import describe_folder, open_path
 from cli.web_ui.controls import controls_from
+from cli.web_ui.entries import Entry
 from cli.web_ui.facts import BROWSER_VIDEOS, setup_facts, shortened
 from cli.web_ui.form import PREFIX
 from cli.web_ui.middleware import OwnerOnly, QuietStop, SameOriginOnly, answer
@@ -116,7 +117,7 @@ def list_queue_routes(actions: Actions, planner: Planner, is_local: bool) -> lis
         return {"jobs": actions.listed(is_local)}
 
     def act(body: Body) -> Body:
-        actions.act(body["number"], body["action"], is_local)
+        actions.act(actions.queue.find_number(body["job"]), body["action"], is_local)
         return jobs()
 
     def act_on_all(action: Callable[[int], None], *states: str) -> Body:
@@ -132,7 +133,7 @@ def list_queue_routes(actions: Actions, planner: Planner, is_local: bool) -> lis
         post("queue/resume", lambda _: act_on_all(actions.queue.resume, "paused")),
         post("queue/cancel", lambda _: act_on_all(actions.queue.remove, "waiting")),
         post("queue/clear", lambda _: act_on_all(actions.queue.remove, "done")),
-        post("queue/{number:int}/{action}", act),
+        post("queue/{job}/{action}", act),
     ]
 
 
@@ -160,8 +161,8 @@ def list_view_routes(actions: Actions, views: Views, planner: Planner) -> list[B
         post("preview/stop", lambda body: views.stop_preview(body["client"])),
         post("excerpt", convert_source),
         post("still", still),
-        post("queue/{number:int}/compare", lambda body: views.compare(actions.finished(body["number"]))),
-        post("queue/{number:int}/excerpt", lambda body: views.excerpt(actions.finished(body["number"]), body["at"])),
+        post("queue/{job}/compare", lambda body: views.compare(find_finished(actions, body))),
+        post("queue/{job}/excerpt", lambda body: views.excerpt(find_finished(actions, body), body["at"])),
     ]
 
 
@@ -182,11 +183,11 @@ def file_routes(actions: Actions, views: Views) -> list[BaseRoute]:
         return send(path) if path.suffix.lower() in BROWSER_VIDEOS else Response(status_code=404)
 
     def result(request: Request) -> Response:
-        path = Path(actions.finished(request.path_params["number"]).request.target)
+        path = Path(find_finished(actions, request.path_params).request.target)
         return send(path, path.name if "download" in request.query_params else None)
 
     def source(request: Request) -> Response:
-        return send(actions.folders.readable(actions.finished(request.path_params["number"]).request.source))
+        return send(actions.folders.readable(find_finished(actions, request.path_params).request.source))
 
     def report(request: Request) -> Response:
         key = request.path_params["key"]
@@ -199,11 +200,16 @@ def file_routes(actions: Actions, views: Views) -> list[BaseRoute]:
         Route("/", lambda _: send(STATIC / "index.html")),
         Route("/picture", picture),
         Route("/video", video),
-        Route("/result/{number:int}", result),
-        Route("/source/{number:int}", source),
+        Route("/result/{job}", result),
+        Route("/source/{job}", source),
         Mount("/view", StaticFiles(directory=views.folder)),
         Mount("/static", StaticFiles(directory=STATIC)),
     ]
+
+
+def find_finished(actions: Actions, parameters: Body) -> Entry:
+    """Return the job that an address names, if it has a result. Raises OutputError."""
+    return actions.finished(actions.queue.find_number(parameters["job"]))
 
 
 def read_query(request: Request) -> dict[str, str]:

@@ -26,7 +26,7 @@ from cli.web_ui.folders import (
     make_folders,
     make_personal_folders,
 )
-from cli.web_ui.queue import Queue, is_locked
+from cli.web_ui.queue import Queue, is_locked, logging_errors
 from cli.web_ui.takeover import queue_folder, take_over
 from cli.web_ui.uploads import remove_unneeded
 from cli.web_ui.views import Views
@@ -69,7 +69,7 @@ def serve(
     output: folder for results; None is the first of them, or without any on loopback the user's folder of videos.
     host: only this machine unless another address is given.
     needs_token: False lets in everybody who reaches it.
-    ready: called with the web UI's address and token. launch: called with an address that works once.
+    ready: called with the web UI's address and token. launch: called with what a browser opens, which holds no secret.
 
     Raises OseDiffError, and ImportError without the extra gui.
     """
@@ -93,6 +93,8 @@ def serve(
             access = Access(note.parent) if needs_token else None
             printed = access.add_token(address) if access else address
             note.write_text(address, encoding="utf-8")
+            if access:
+                running.callback(access.revoke_codes)
             running.callback(note.unlink, missing_ok=True)
         app = build_app(actions, views, host in LOOPBACK, access)
         settings = uvicorn.Config(app, log_level="warning", lifespan="off", timeout_graceful_shutdown=1)
@@ -100,7 +102,8 @@ def serve(
         with suppress(KeyboardInterrupt):  # which the server raises again when it has ended in order
             ready(printed)
             if launch:
-                launch(access.add_code(address) if access else address)
+                with logging_errors():  # the printed address works all the same
+                    launch(access.write_redirect(address) if access else address)
             uvicorn.Server(settings).run(sockets=[server])
 
 

@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 import platformdirs
 from filelock import Timeout
 
-from cli.web_ui.entries import Entry, list_numbers, locate_entry, read_entries
+from cli.web_ui.entries import Entry, create_nonce, list_numbers, locate_entry, read_entries
 from cli.web_ui.folders import LOOPBACK, Folders, locate_personal_output
 from cli.web_ui.json_files import read_json, write_json
 from image_core.storage.locks import make_lock
@@ -82,5 +82,6 @@ def move_entries(queue: Path, place: Path, is_wanted: Callable[[Entry], bool] = 
         for number, entry in enumerate(entries, last + 1):
             file = locate_entry(queue, entry.number)
             if not entry.is_damaged:
-                write_json(file, read_json(file) | {"rank": None, "origin": entry.origin or queue.name})
+                moved = {"rank": None, "origin": entry.origin or queue.name, "nonce": create_nonce()}
+                write_json(file, read_json(file) | moved)
             file.rename(locate_entry(place, number))

@@ -188,35 +188,44 @@ class Views:
         }
 
     def compare(self, entry: Entry) -> dict[str, Any]:
-        """Return what shows a finished job beside its source."""
-        request, number = entry.request, entry.number
-        target, (offset, duration) = Path(request.target), entry.span_s or (float(request.start or 0), 0)
-        version = f"?v={target.stat().st_mtime_ns}"  # job numbers are used again
-        pair = {"before": f"source/{number}{version}", "after": f"result/{number}{version}"}
-        if request.is_image:  # browsers read neither HEIC nor TIFF
-            pair["before"] = f"picture?path={quote(os.fsencode(request.source))}&large"
-            pair["after"] = (
-                pair["after"] if target.suffix != ".tif" else f"picture?path={quote(os.fsencode(request.target))}&large"
-            )
-        times = {
+        """Return what shows a finished job beside its source, or alone if that is gone."""
+        request = entry.request
+        target = Path(request.target)
+        offset, duration = entry.span_s or (float(request.start or 0), 0)
+        result = f"result/{entry.identity}"
+        shown = {
+            "job": entry.identity,
+            "name": target.name,
+            "summary": entry.summary,
+            "download": f"{result}?download",
+            "after": address_picture(target) if target.suffix == ".tif" else result,  # which browsers do not read
+            "video": not request.is_image,
             "offset": offset,
             "begins": offset,
             "duration": duration,
             "slowdown": float(request.video_options().slowdown),
         }
-        names = {"name": target.name, "summary": entry.summary, "download": f"result/{number}?download"}
-        is_stabilized = bool(find_stabilization(request))
-        window = None if request.is_image else kept_part(Path(request.source), request.video_options(), self.folder)
-        return pair | times | names | {"video": not request.is_image, "window": window, "is_stabilized": is_stabilized}
+        if not entry.has_source:
+            return shown | {"label": "Result; its source is gone"}
+        source = Path(request.source)
+        if request.is_image:
+            return shown | {"before": address_picture(source)}
+        return shown | {
+            "before": f"source/{entry.identity}",
+            "window": kept_part(source, request.video_options(), self.folder),
+            "is_stabilized": bool(find_stabilization(request)),
+        }
 
     def excerpt(self, entry: Entry, at_s: float) -> dict[str, Any]:
         """Convert a few seconds of a finished job and its source, so that any browser plays them with one view."""
         request = entry.request
         start = Fraction(seconds(at_s) or 0)
         of_result = VideoOptions(start_s=start, end_s=start + EXCERPT_S, deinterlace="off")
-        of_source, ahead_s = plan_excerpt(request, start, EXCERPT_S, self.folder)
         with self.new_view() as folder:
             after = browser_clip(request.target, folder / "after.mp4", of_result)
+            if not entry.has_source:
+                return {"after": address(after)}
+            of_source, ahead_s = plan_excerpt(request, start, EXCERPT_S, self.folder)
             before = browser_clip(request.source, folder / "before.mp4", of_source)
         return {"before": address(before), "after": address(after), "offset": float(ahead_s)}
 
@@ -224,6 +233,11 @@ class Views:
 def address(path: Path) -> str:
     """Return the address of a file of a view."""
     return f"view/{path.parent.name}/{path.name}"
+
+
+def address_picture(path: Path) -> str:
+    """Return the address of an image as a JPEG."""
+    return f"picture?path={quote(os.fsencode(path))}&large"
 
 
 def label_source(looked: Looked, result: Path) -> str:

@@ -1,6 +1,7 @@
 """A real server with the embedded model, and Chromium driven by Playwright to look at it."""
 
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -77,6 +78,12 @@ def build_user_environment(home):
     return inherited | {"HOME": str(home), "PYTHONPATH": str(ROOT), "PATH": f"{tools}:{os.environ['PATH']}"}
 
 
+def read_redirect(home):
+    """Return where the file leads that the browser was last given."""
+    file = Path.from_uri((home.parent / "opened").read_text().split()[-1])
+    return re.search('href="(.*)"', file.read_text())[1]
+
+
 def launch_gui(home, folder, *words):
     """Start the command itself in a folder, with a terminal's process group."""
     command = [sys.executable, "-m", "osediff_video", "gui", "--port", "0", *map(str, words)]
@@ -105,8 +112,8 @@ def served(films, tmp_path_factory):
 
 
 def is_failure(message):
-    """Connections that a test breaks on purpose are logged as errors too."""
-    return message.type == "error" and "net::ERR_" not in message.text
+    """Connections that a test breaks on purpose are logged as errors too, as is the old cookie after a restart."""
+    return message.type == "error" and not any(words in message.text for words in ("net::ERR_", "status of 403"))
 
 
 @contextmanager

@@ -20,6 +20,7 @@ from tests.support.browser import (
     job,
     launch_gui,
     looking,
+    read_redirect,
     reload,
     running_gui,
     shown_in,
@@ -123,7 +124,7 @@ def test_the_icon_finds_the_queue_settings_and_both_kept_results_of_a_start_else
         shown_in(job(page, "tape.mp4"), "paused")
 
     with running_gui(home, home, *icon[icon.index("gui") + 1 :]) as address, looking(chromium, address) as page:
-        assert (tmp_path / "opened").read_text().startswith(f"{address}/?code=")
+        assert read_redirect(home).startswith(f"{address}/?code=")
         shown_in(page.locator("#queue-count"), "2 done, 1 paused")
         assert page.locator("#output-folder").inner_text() == "Results go to ~/Videos/Restored"
         assert control(page, "Model").input_value() == "lite-x2-small"

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from cli.web_ui.actions import Actions
+from cli.web_ui.entries import read_entries
 from cli.web_ui.folders import make_folders
 from cli.web_ui.queue import Queue, StoppedError
 from cli.web_ui.request import Request
@@ -291,3 +292,26 @@ def test_accepting_the_damage_of_a_real_job_computes_nothing_again(tmp_path, vid
         queue.accept_damage(1)
         until(lambda: state(queue) == "done")
         assert Path(entry.request.target).stat().st_mtime_ns == written
+
+
+def test_no_job_gets_the_identity_of_a_cleared_one(tmp_path, request_of):
+    seen = []
+    for _ in range(2):
+        queue = Queue(tmp_path / "queue", PLAIN)
+        for _ in range(2):
+            entry = queue.add(request_of)
+            assert read_entries(queue.folder)[0].identity == entry.identity
+            for identity in seen:
+                with pytest.raises(OutputError, match="no longer"):
+                    queue.find_number(identity)
+            seen.append(entry.identity)
+            queue.remove(queue.find_number(entry.identity))
+        queue.lock.release()
+
+
+@pytest.mark.parametrize(
+    "folder", sorted(Path(__file__).parents[1].glob("releases/*/queue")), ids=lambda one: one.parent.name
+)
+def test_the_jobs_of_a_release_have_lasting_identities(folder):
+    first, second = ([entry.identity for entry in read_entries(folder)] for _ in range(2))
+    assert first == second and len(set(first)) == 3

@@ -10,7 +10,7 @@ from urllib.request import urlopen
 
 import pytest
 
-from tests.support.browser import ROOT, TOKENS, launch_gui, note_token, running_gui
+from tests.support.browser import ROOT, TOKENS, launch_gui, note_token, read_redirect, running_gui
 
 pytest.importorskip("uvicorn")
 pytestmark = [pytest.mark.integration, pytest.mark.skipif(os.name != "posix", reason="needs process groups")]
@@ -31,13 +31,13 @@ def test_of_two_starts_at_once_one_serves_and_the_other_opens_it(home, tmp_path)
             address = note_token(printed)
             assert running == f"{printed} is running already; opening it\n"
             assert lines[running].wait(60) == 0
+            assert read_redirect(home).startswith(f"{address}/?code=")
             with urlopen(f"{address}/api/status?token={TOKENS[address]}") as answer:
                 assert json.load(answer)["jobs"] == []
         finally:
             first.terminate()
             second.terminate()
-    (opened,) = (tmp_path / "opened").read_text().split()
-    assert opened.startswith(f"{address}/?code=") and TOKENS[address] not in opened
+    assert len((tmp_path / "opened").read_text().split()) == 1
 
 
 def test_ctrl_c_during_a_preview_prints_nothing_and_answers_the_browser(home):

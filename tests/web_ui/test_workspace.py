@@ -124,7 +124,7 @@ def test_a_job_that_is_moved_up_runs_next_also_after_a_restart(actions, root):
         actions.queue.add(Request(str(root / "in.mp4"), str(root / f"{name}.mp4")))
     for number, action in ((1, "pause"), (3, "next"), (4, "next")):
         actions.act(number, action)
-    rows = [(row["number"], "next" in row["actions"]) for row in actions.listed()]
+    rows = [(actions.queue.find_number(row["id"]), "next" in row["actions"]) for row in actions.listed()]
     assert rows == [(1, False), (4, False), (3, True), (2, True)]
     actions.queue.lock.release()
     assert Queue(actions.queue.folder, print)._next().number == 4

@@ -1,5 +1,5 @@
 // The open files and what the buttons do with them. The server owns the queue.
-import { $, Offline, api, clock, duration, say, showElapsed, size } from './common.js';
+import { $, api, clock, duration, say, showElapsed, size } from './common.js';
 import * as crop from './crop.js';
 import * as fileList from './files.js';
 import * as folders from './folders.js';
@@ -244,13 +244,13 @@ function showResult(shown) {
   $('result').scrollIntoView({ block: 'start' });
 }
 
-async function compare(number) {
-  const job = await api(`queue/${number}/compare`, {});
+async function compare(id) {
+  const job = await api(`queue/${id}/compare`, {});
   const unplayable = () => complain(`${job.name}: this browser cannot show it. Download it instead.`);
   const excerpt = () => work('Converting an excerpt', async () => {
     const at = Number($('excerpt-at').value), current = result;
     $('excerpt-time').value = clock(at);
-    const made = await api(`queue/${number}/excerpt`, { at });
+    const made = await api(`queue/${id}/excerpt`, { at });
     if (result === current) showResult({ ...job, ...made, speed: 1, window: null, begins: job.begins + at / job.slowdown, excerpt: true, failed: unplayable });
   });
   Object.assign($('excerpt-at'), { max: Math.max(0, job.duration - 1), value: 0, onchange: excerpt });
@@ -278,17 +278,20 @@ async function poll() {
       if (status.preview.share) $('busy-bar').value = status.preview.share; else $('busy-bar').removeAttribute('value');
     }
     // A finished job takes its file name, and a restart may have ended an error.
-    const ended = new Set(done.filter((job) => finished && !finished.has(job.number)).map((job) => job.source));
+    const ended = new Set(done.filter((job) => finished && !finished.has(job.id)).map((job) => job.source));
     fileList.forget(ended);
     if (!$('offline').hidden) fileList.forget(new Set(files.map((one) => one.source)));
     if (!$('offline').hidden || (ended.has(file?.source) && !planning)) inspect(false);
     else if (ended.size) renderFiles();
     else start.refresh();
     if (!$('offline').hidden) live.forgetFrame();
-    finished = new Set(done.map((job) => job.number));
+    finished = new Set(done.map((job) => job.id));
     $('offline').hidden = true;
     await watchOutput();
-  } catch (error) { $('offline').hidden = !(error instanceof Offline); }
+  } catch (error) {
+    if ($('offline').textContent !== error.message) $('offline').textContent = error.message;  // or it is read out again
+    $('offline').hidden = false;
+  }
   setTimeout(poll, busy ? BUSY_POLL_MS : POLL_MS);
 }
 

@@ -1,4 +1,6 @@
 // Requests to the server, and small helpers. Text from files is only ever set as textContent, never as markup.
+import { signIn } from './access.js';
+
 export const $ = (id) => document.getElementById(id);
 
 export function element(tag, text) {
@@ -48,14 +50,27 @@ export function say(id, text = '') {
   if (text) $(id).scrollIntoView({ block: 'nearest' });
 }
 
+/** The server cannot be reached, or does not let this browser in. */
 export class Offline extends Error {}
+
+const NOT_RUNNING = 'The server is not responding. Start osediff-video gui again; the queue is saved and will resume.';
+const NEW_TOKEN = 'The token has changed, or another web UI has this port. Open the address that osediff-video gui printed.';
+
+/** A restart of the server ends the cookie, so a refused request is sent again with a new one. */
+async function send(path, options) {
+  const response = await fetch(path, options);
+  if (response.status !== 403) return response;
+  const { sign_in: name } = await response.clone().json();
+  return await signIn(name) ? fetch(path, options) : response;
+}
 
 /** Return the server's answer, or throw an Error whose message is for the user. */
 export async function api(path, body) {
   const options = body ? { method: 'POST', body: JSON.stringify(body) } : {};
-  const response = await fetch('api/' + path, options).catch(() => { throw new Offline('The server is not responding.'); });
-  if (response.status === 503) throw new Offline('The server has stopped.');
+  const response = await send('api/' + path, options).catch(() => { throw new Offline(NOT_RUNNING); });
+  if (response.status === 503) throw new Offline(NOT_RUNNING);
   const answer = await response.json().catch(() => ({ error: 'Internal error; see the terminal that runs osediff-video gui.' }));
+  if (answer.sign_in) throw new Offline(NEW_TOKEN);
   if (answer.error) throw new Error(answer.error);
   return answer;
 }

@@ -20,15 +20,15 @@ export function show(jobs) {
   $('resume-all').hidden = isWorking || !jobs.some((job) => job.state === 'paused');
   $('cancel-waiting').hidden = jobs.filter((job) => job.state === 'waiting').length < 2;
   $('clear-done').hidden = jobs.filter((job) => job.state === 'done').length < 2;
-  const numbers = new Set(jobs.map((job) => job.number));
-  for (const [number, row] of rows) {
-    if (!numbers.has(number)) { row.remove(); rows.delete(number); }
+  const ids = new Set(jobs.map((job) => job.id));
+  for (const [id, row] of rows) {
+    if (!ids.has(id)) { row.remove(); rows.delete(id); }
   }
   const failed = jobs.filter((job) => job.state === 'failed');
-  if (failed.some((job) => rows.get(job.number)?.dataset.state !== 'failed')) $('jobs').scrollTop = 0;
+  if (failed.some((job) => rows.get(job.id)?.dataset.state !== 'failed')) $('jobs').scrollTop = 0;
   for (const [place, job] of sortJobs(jobs).entries()) {
-    if (!rows.has(job.number)) rows.set(job.number, $('queue').appendChild($('job').content.firstElementChild.cloneNode(true)));
-    const row = rows.get(job.number), there = $('queue').children[place], text = JSON.stringify(job);
+    if (!rows.has(job.id)) rows.set(job.id, $('queue').appendChild($('job').content.firstElementChild.cloneNode(true)));
+    const row = rows.get(job.id), there = $('queue').children[place], text = JSON.stringify(job);
     if (there !== row) there.before(row);
     if (filled.get(row) !== text) fill(row, job);  // a folder can make a thousand rows
     filled.set(row, text);
@@ -65,7 +65,7 @@ function fill(row, job) {
   if (job.share === null && job.state === 'running') bar.removeAttribute('value'); else bar.value = job.share ?? 0;
   set(part('[value=resume]'), open ? 'Resume' : 'Retry');
   set(part('[value=remove]'), open ? 'Cancel' : 'Clear');
-  part('a').href = `result/${job.number}?download`;
+  part('a').href = `result/${job.id}?download`;
   for (const button of part('.buttons').children) {
     button.hidden = !job.actions.includes(button.value ?? 'download');
     button.ariaLabel = `${button.textContent} ${job.name}`;
@@ -92,7 +92,7 @@ async function act(job, button, log) {
   if (action === 'restart' && !confirm(`Discard the unfinished work on ${job.result_name} and start over?`)) return;
   say('queue-error');
   try {
-    if (action === 'compare') await compare(job.number);
-    else show((await api(`queue/${job.number}/${action}`, {})).jobs);
+    if (action === 'compare') await compare(job.id);
+    else show((await api(`queue/${job.id}/${action}`, {})).jobs);
   } catch (error) { say('queue-error', error.message); }
 }
