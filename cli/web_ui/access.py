@@ -63,7 +63,7 @@ class Access:
         return f"{address}/?token={self.token}"
 
     def write_redirect(self, address: str) -> str:
-        """Write a private file that leads a browser into the web UI once, and return its URI. Raises OSError."""
+        """Write a private file that leads a browser into the web UI once, and return its path. Raises OSError."""
         codes = self.folder / "codes"
         codes.mkdir(0o700, exist_ok=True)
         for earlier in filter(has_expired, codes.iterdir()):
@@ -72,7 +72,7 @@ class Access:
         (codes / code).touch()
         file = locate_redirect(code)
         write_private(file, REDIRECT.format(html.escape(f"{address}/?code={code}")))
-        return file.as_uri()
+        return str(file)
 
     def redeem(self, code: str) -> bool:
         """Use up a code, remove the file that holds it, and return whether it was valid."""

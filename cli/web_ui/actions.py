@@ -14,12 +14,13 @@ from cli.web_ui.controls import Controls, Resolved
 from cli.web_ui.disabled import disabled_controls, overridden
 from cli.web_ui.entries import OPEN, Entry
 from cli.web_ui.estimates import Estimates
-from cli.web_ui.facts import describe_presets, entry_facts, plan_facts, shortened
+from cli.web_ui.facts import describe_presets, plan_facts, shortened
 from cli.web_ui.folders import AUTOMATIC, MODEL_FILES, Folders
 from cli.web_ui.form import control_name, offered_options
 from cli.web_ui.geometry import geometry_of
 from cli.web_ui.presets import SAVED, save_preset
 from cli.web_ui.queue import Queue
+from cli.web_ui.queue_facts import list_rows
 from cli.web_ui.request import Request, preset_values
 from cli.web_ui.work import build_task
 from osediff_video import (
@@ -46,6 +47,8 @@ SUFFIXES = {".mp4", ".m4v", ".mkv", ".mov", ".webm", ".ts", ".gif", ".png", ".jp
 
 AV1_SPEEDS = {"veryfast": "9", "fast": "8", "medium": "6", "slow": "4"}
 """SVT-AV1 has numbers for the encoder speeds that the list offers."""
+
+WITHOUT_EFFECT_ON_DAMAGE = ("start_s", "end_s", "temporal", "temporal_strength", "keep_date", "strict")
 
 
 @dataclass(frozen=True)
@@ -180,8 +183,9 @@ class Actions:
     def restoration(self, looked: Looked) -> dict[str, float]:
         """Return the values that the restoration controls will have. An estimate takes seconds, so the last is kept."""
         task = looked.task
-        decisive = task.model, looked.model.name, task.video.crop, task.video.deinterlace, task.options.prefilter
-        key = task.source, task.source.stat().st_mtime_ns, *decisive
+        models = task.model, looked.model.name, task.options.prefilter
+        video = {name: value for name, value in vars(task.video).items() if name not in WITHOUT_EFFECT_ON_DAMAGE}
+        key = task.source, task.source.stat().st_mtime_ns, models, video, looked.plan.width, looked.plan.height
         estimated = self.estimated
         if estimated[0] != key:
             self.estimated = estimated = key, estimate_damage(looked.plan, task.options, model=str(task.model))
@@ -228,12 +232,7 @@ class Actions:
 
     def listed(self, is_local: bool = True) -> list[dict[str, Any]]:
         """Return the rows of the queue. is_local: the browser runs on this machine."""
-        entries = self.queue.listed()
-        first = next((entry for entry in entries if entry.state == "waiting"), None)
-        return [
-            entry_facts(entry, self.folders, is_local, entry is first, self.queue.find_missing_folder(entry))
-            for entry in entries
-        ]
+        return list_rows(self.queue, self.folders, is_local)
 
 
 def list_chosen(request: Request, controls: Controls) -> list[str]:

@@ -1,57 +1,66 @@
 """List the served folders, and find the sources that a path stands for."""
 
 import mimetypes
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 from cli.web_ui.folders import Folders
-from osediff_video import MediaError, RestoreItem, find_sources, is_album, list_videos, read_frame
+from osediff_video import MediaError, RestoreItem, is_album, list_videos, read_frame
+from osediff_video.workflow.restore.files import choose_output, list_items
 
 LEAST_FRAMES = 3
 LEAST_JPEG_FRAMES = 12
 """Fewer similar images are several shots of one subject."""
 
 
-def open_path(folders: Folders, words: str, as_photos: bool = False) -> dict[str, Any]:
+def open_path(
+    folders: Folders, words: str, as_photos: bool = False, report: Callable[[str], None] = lambda _: None
+) -> dict[str, Any]:
     """Return a source or those below a folder as `files`; `source` and `label` repeat the first.
 
-    as_photos: no folder is taken as the frames of a video. Raises OseDiffError.
+    as_photos: no folder is taken as the frames of a video. report: called with a line of progress.
+    Raises OseDiffError.
     """
     path = folders.readable(words)
-    skipped: list[str] = []
-    items = find_sources(path)
+    report(f"Opening {path.name}")
+    items = []
+    for item in list_items(path, path if path.is_dir() else path.parent, choose_output([path], None)):
+        items.append(item)
+        report(f"Opening {path.name}: {len(items):,} files")
+    skipped = []
     if path.is_dir():
         sources = list_sources(folders, path, items, as_photos)  # each is read when it comes into view
-        skipped = [f"{item.name}: {item.summary}" for item in items if item.kind == "other"]
+        skipped = [item for item in items if item.kind == "other"]
     else:
         read_frame(path)
-        sources = {path: path.name}
+        sources = {path: (path.name, "photo" if items[0].kind == "photo" else "video")}
+    if not sources and skipped:
+        raise MediaError(f"{skipped[0].name}: {skipped[0].summary}")
     if not sources:
-        raise MediaError(skipped[0] if skipped else f"{path}: has no videos or images, apart from earlier results")
-    files = [{"source": str(source), "label": label} for source, label in sources.items()]
-    photos = {item.source.resolve() for item in items if item.kind == "photo"}
-    kinds = [name_kind(source, photos) for source in sources]
-    return {**files[0], "files": files, "kinds": kinds, "skipped": skipped}
+        raise MediaError(f"{path}: has no videos or images, apart from earlier results")
+    files = [{"source": str(source), "label": label} for source, (label, _) in sources.items()]
+    left_out = [{"source": str(item.source), "label": item.name, "reason": item.summary} for item in skipped]
+    return {**files[0], "files": files, "kinds": [kind for _, kind in sources.values()], "skipped": left_out}
 
 
-def name_kind(source: Path, photos: set[Path]) -> str:
-    if source in photos:
-        return "photo"
-    return "sequence" if source.is_dir() else "video"
-
-
-def list_sources(folders: Folders, top: Path, items: list[RestoreItem], as_photos: bool = False) -> dict[Path, str]:
-    """Return the label of each source by its resolved path. A folder of frames is one source."""
+def list_sources(folders: Folders, top: Path, items: list[RestoreItem], as_photos: bool) -> dict[Path, tuple[str, str]]:
+    """Return the label and the kind of each source by its resolved path. A folder of frames is one source."""
     by_folder: dict[Path, list[RestoreItem]] = {}
     for item in items:
-        if item.state == "found" and folders.serves(item.source.resolve()):
+        if item.state == "found":
             by_folder.setdefault(item.source.parent, []).append(item)
-    sources: dict[Path, str] = {}
-    for folder, inner in sorted(by_folder.items()):
+    sources: dict[Path, tuple[str, str]] = {}
+    for folder, found in sorted(by_folder.items()):
+        if not folders.serves(folder):
+            continue
+        # links to folders are not entered, so only a link to a file leads elsewhere
+        links = {item.source: item.source.resolve() for item in found if item.source.is_symlink()}
+        inner = [item for item in found if item.source not in links or folders.serves(links[item.source])]
         if not as_photos and may_be_frames(inner) and not is_album(folder):
-            sources[folder] = top.name if folder == top else folder.relative_to(top).as_posix()
+            sources[folder] = top.name if folder == top else folder.relative_to(top).as_posix(), "sequence"
         else:
-            sources |= {item.source.resolve(): item.name for item in inner}
+            sources |= {links.get(item.source, item.source): (item.name, item.kind) for item in inner}
     return sources
 
 

@@ -13,7 +13,7 @@ from cli.web_ui.request import NO_PRESET, Request
 
 BOOLEANS = {"true": True, "false": False}
 
-Origin = Literal["user", "preset", "automatic"]
+Origin = Literal["user", "preset", "automatic", "earlier"]
 
 
 @dataclass(frozen=True)
@@ -87,6 +87,12 @@ class Resolved:
             if name not in self.origins and value != self.values[name]:
                 self.values[name] = value
                 self.origins[name] = "automatic"
+
+    def add_earlier(self, inherited: Mapping[str, Any]) -> None:
+        """Fill in what comes from an earlier result."""
+        for name, value in inherited.items():
+            self.values[name] = value
+            self.origins[name] = "earlier"
 
     def describe(self) -> dict[str, Any]:
         return {"values": self.values, "origins": self.origins}

@@ -19,6 +19,12 @@ def overridden(request: Request) -> dict[str, str]:
     return {"crf": "Bitrate decides the quality."} if encoding.bitrate else {}
 
 
+def word_value(value: object) -> str:
+    if value is None or isinstance(value, bool):
+        return "on" if value else "off"
+    return f"{value:g}" if isinstance(value, float) else str(value)
+
+
 def cut_advice(reason: str) -> str:
     """Return a refusal without its advice to leave the option out, which a disabled control has followed."""
     return reason.partition("; ")[0]
@@ -28,7 +34,7 @@ def disabled_controls(request: Request, model: ChosenModel, plan: VideoPlan | Im
     """Return the reason for each control that has no effect, by its name. Raises ValueError."""
     values, specs = request.values(), offered_options()
     reasons = {
-        name: name_controls(f"No effect while {specs[other].flag} is {'off' if value is None else value}.")
+        name: name_controls(f"No effect while {specs[other].flag} is {word_value(value)}.")
         for name, spec in specs.items()
         for other, value in spec.ignored_if.items()
         if other in values and values[other] == value and control_name(other) != control_name(name)

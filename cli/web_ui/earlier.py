@@ -3,11 +3,12 @@
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 from cli.web_ui.folders import Folders, is_present
 from cli.web_ui.request import Request
 from cli.web_ui.work import build_item, create_restorer
-from osediff_video import MADE_EARLIER, RestoreItem, Restorer, find_sources
+from osediff_video import MADE_EARLIER, RestoreItem, Restorer, Task, find_sources
 
 FOLDER = "Restored"
 
@@ -21,11 +22,11 @@ class EarlierResults:
     def __init__(self, folders: Folders, outputs: list[str]) -> None:
         self.folders = folders
         self.outputs = list(filter(is_present, map(Path, outputs)))
-        self.restorers: dict[tuple[str, str], Restorer] = {}
+        self.restorers: dict[tuple[str, str, bool], Restorer] = {}
 
     def open_restorer(self, request: Request) -> Restorer:
         """Return the restorer of a request's folder and settings. Raises ValueError."""
-        key = request.restore_into, request.settings_key
+        key = request.restore_into, request.settings_key, request.keeps_corrections
         if key not in self.restorers:
             self.restorers[key] = create_restorer(request)
         return self.restorers[key]
@@ -35,16 +36,27 @@ class EarlierResults:
         return self.open_restorer(request).check(build_item(request))
 
     def follow(self, request: Request) -> tuple[Request, RestoreItem]:
-        """Return the request and its checked item, in an earlier place if only that has the result.
+        """Return the request to queue and its checked item. Raises ValueError.
 
-        Raises ValueError.
+        A finished result counts under any name, and in an earlier place. A new one gets the request's own target.
         """
         item = self.check(request)
-        if item.state != MADE_EARLIER:
-            for moved in self._list_candidates(request):
-                if (earlier := self.check(moved)).state == MADE_EARLIER:
-                    return moved, earlier
-        return request, item
+        if item.state == MADE_EARLIER:
+            return request, item
+        for moved in self._list_candidates(request):
+            if (earlier := self.check(moved)).state == MADE_EARLIER:
+                return moved, earlier
+        if item.is_damaged:
+            return request, item
+        named = replace(request, is_named=True)
+        return named, item if item.target == Path(request.target) else self.check(named)
+
+    def recall_corrections(self, request: Request, item: RestoreItem) -> dict[str, Any]:
+        """Return the options that the result of a checked item has from suggestions, and that a request leaves open."""
+        assert item.target is not None
+        restorer = self.open_restorer(request)
+        completed = restorer.records.add_corrections(Task(item.source, item.target, request.is_image))
+        return {name: value for name, value in completed.values.items() if name not in restorer.asked.values}
 
     def _list_candidates(self, request: Request) -> Iterator[Request]:
         """Yield the request as it was in other places. Only the personal web UI looks there."""

@@ -11,7 +11,6 @@ from humanize import naturalsize
 
 from cli.units import clock
 from cli.web_ui.controls import Resolved
-from cli.web_ui.entries import OPEN, Entry
 from cli.web_ui.folders import Folders
 from cli.web_ui.form import form
 from cli.web_ui.model_rows import list_choices
@@ -27,7 +26,7 @@ from osediff_video import (
     read_preset,
     summarize,
 )
-from osediff_video.options.control_wording import name_controls
+from osediff_video.options.control_wording import UNUSED_CRF, name_controls
 from osediff_video.options.model_labels import label_model
 
 BROWSER_VIDEOS = (".mp4", ".m4v", ".mov", ".mkv", ".webm")
@@ -84,8 +83,13 @@ def plan_facts(plan: VideoPlan | ImagePlan, preset: str, folders: Folders, notes
     warnings = plan.notes if isinstance(plan, ImagePlan) else plan.warnings
     routine = [one for one in (*notes, *plan.notes) if one not in warnings]
     lists = {"warnings": [*facts["warnings"], *warnings], "notes": routine}
-    shown = {name: [sentence(shortened(text, folders)) for text in texts] for name, texts in lists.items()}
+    shown = {name: [sentence(text) for text in word_notes(texts, folders)] for name, texts in lists.items()}
     return facts | shown | {"name": plan.target.name}
+
+
+def word_notes(notes: Sequence[str], folders: Folders) -> list[str]:
+    """Return notes as the web UI shows them."""
+    return [shortened(note, folders) for note in notes if not UNUSED_CRF.match(note)]
 
 
 def sentence(text: str) -> str:
@@ -146,75 +150,6 @@ def estimate_of(preview: Preview) -> str:
         return f"{preview.frames / preview.elapsed_s:.2f} fps; the length is unknown"
     size = "" if preview.whole_bytes is None else f", file size {naturalsize(preview.whole_bytes)}"
     return f"time {clock(preview.whole_s)}{size}"
-
-
-def entry_facts(
-    entry: Entry, folders: Folders, is_local: bool, is_next: bool = False, missing: Path | None = None
-) -> dict[str, Any]:
-    """Return one row of the queue.
-
-    is_local: the browser runs on this machine. is_next: none waits before it. missing: the folder that it waits for.
-    """
-    target = Path(entry.request.target)
-    of_result = ["compare", "download"] * os.path.isfile(target) + ["reveal"] * is_local if entry.has_result else []  # noqa: PTH113
-    of_failure = ["log"] if entry.is_damaged else ["resume", *["restart"] * entry.has_other_job, "log"]
-    if entry.has_damaged_source:
-        of_failure = [*of_result, "accept", *of_failure]
-    actions = {"done": [*of_result, "log"], "failed": of_failure, "paused": ["resume"]}.get(entry.state)
-    has_failed = entry.state == "failed" and not entry.is_damaged
-    return {
-        "id": entry.identity,
-        "name": Path(entry.request.source).name if has_failed else target.name,
-        "place": str(target),
-        "source": entry.request.source,
-        "state": entry.state,
-        "share": compute_share(entry),
-        "seconds": None if missing else estimate_rest(entry),
-        "key": entry.request.key if entry.state in OPEN and not missing else None,
-        "result_name": target.name,
-        "detail": f"{missing} is missing; connect its drive" if missing else shortened(detail_of(entry), folders),
-        "lines": [shortened(line, folders) for line in entry.lines],
-        "actions": [*(actions or ["pause"]), "remove"] + ["next"] * (entry.state == "waiting" and not is_next),
-    }
-
-
-def compute_share(entry: Entry) -> float | None:
-    """Return how far the bar of a job is filled, 0 to 1; None where that is unknown."""
-    progress = entry.progress
-    if progress is None or not progress.total:
-        return entry.kept_share or None
-    return min(1.0, (progress.written or progress.frames) / progress.total)
-
-
-def estimate_rest(entry: Entry) -> float | None:
-    """Return the seconds that a job still takes; None if it is not in line, or has no estimate."""
-    if entry.state == "running" and entry.progress and entry.progress.eta_s is not None:
-        return entry.progress.eta_s
-    return entry.planned_s if entry.state in ("waiting", "running") and entry.planned_s else None
-
-
-def detail_of(entry: Entry) -> str:
-    """Return the progress or the outcome of a job in one line."""
-    progress = entry.progress
-    if entry.state in ("done", "failed"):
-        return entry.summary or " ".join(entry.lines[:1])
-    if entry.state != "running":
-        return f"{entry.frames} frames finished" if entry.frames else ""
-    if progress is None:
-        return "analyzing the source and loading the model"
-    if progress.final_pass:
-        return f"final encode, pass {progress.final_pass}: frame {progress.encoded} of {progress.frames}"
-    if progress.written:
-        return f"writing frame {progress.written} of {progress.frames}"
-    if progress.activity and not progress.frames:
-        return progress.activity
-    if entry.request.is_image:
-        return f"{progress.frames}%"
-    total = f" of {progress.total}" if progress.total else ""
-    if progress.activity:
-        return f"frame {progress.frames}{total}, {progress.activity}"
-    size = f", output about {naturalsize(progress.estimated_bytes)}" if progress.estimated_bytes else ""
-    return f"frame {progress.frames}{total}, {progress.fps:.2f} fps{size}"
 
 
 def shortened(message: str, folders: Folders) -> str:

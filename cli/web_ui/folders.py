@@ -5,6 +5,7 @@ import string
 import sys
 from collections.abc import Collection
 from dataclasses import dataclass, replace
+from functools import cached_property
 from itertools import count
 from pathlib import Path
 
@@ -49,6 +50,10 @@ class Folders:
         """Return whether no folder was named and only this machine is served."""
         return bool(self.own)
 
+    @cached_property
+    def personal_roots(self) -> tuple[Path, ...]:
+        return locate_personal_output(), *self.own
+
     def list_tops(self) -> list[Path]:
         """Return the served folders to offer: those that exist now."""
         return list(filter(is_present, dict.fromkeys((*self.roots, self.output, *self.own))))
@@ -67,13 +72,13 @@ class Folders:
             return None
         roots = self.roots
         if self.is_personal:  # so that a result's place does not depend on the current folder
-            roots = locate_personal_output(), *self.own, source.parent.parent
+            roots = *self.personal_roots, source.parent.parent
         return next((root for root in roots if source.is_relative_to(root)), None)
 
     def find_distinct_root(self, source: Path) -> Path | None:
         """Return the root that keeps apart sources from folders of one name: outside the user's own, the drive."""
         root = self.find_root(source)
-        is_outside = self.is_personal and root not in (None, locate_personal_output(), *self.own)
+        is_outside = self.is_personal and root not in (None, *self.personal_roots)
         return Path(source.anchor) if is_outside else root
 
     def resolve_path(self, words: str) -> Path:

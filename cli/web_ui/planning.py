@@ -1,7 +1,7 @@
 """Make the one plan of an open file, which its settings, its preview and its job share."""
 
 import shutil
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -14,26 +14,25 @@ from cli.web_ui.actions import (
 from cli.web_ui.controls import Resolved, controls_from
 from cli.web_ui.disabled import disabled_controls
 from cli.web_ui.earlier import FOLDER, EarlierResults
+from cli.web_ui.entries import OPEN
 from cli.web_ui.estimates import Cost, Estimates
 from cli.web_ui.facts import shortened
+from cli.web_ui.findings import describe_item, describe_sequence, list_controls, name_earlier, warn_of_unused_size
 from cli.web_ui.folders import Folders
-from cli.web_ui.form import control_name, form, offered_options
+from cli.web_ui.form import control_name, form
 from cli.web_ui.naming import Names
-from cli.web_ui.presets import settings_of
-from cli.web_ui.request import NO_PRESET, Request
+from cli.web_ui.request import Request
 from cli.web_ui.work import build_item, create_restorer
 from osediff_video import (
     MADE_EARLIER,
     MediaError,
     ModelCache,
     OutputError,
-    Preset,
     RestoreItem,
     Runner,
     chosen_model,
     find_sources,
     probe,
-    read_preset,
 )
 from osediff_video.files.target import shorten_name
 
@@ -41,7 +40,24 @@ SHOWN_OTHERWISE = ("model", "size", "crf", "preset", "container")
 """Controls that keep the user's Auto, and show beside it what that stands for."""
 
 OpenFile = dict[str, Any]
-"""As the browser sends it: `source`, and the user's values as `controls`. `failed` says that its findings have."""
+"""As the browser sends it: `source`, and the user's values as `controls`. `failed` says that its findings have.
+
+`inherits` lists the controls that may be set by an earlier result; without it, all may.
+"""
+
+
+@dataclass(frozen=True)
+class Settled:
+    """Hold a request whose settings no longer depend on earlier results.
+
+    request: at its own target. job, checked: as `EarlierResults.follow` returns them.
+    inherited: the values that it has from an earlier result, by control.
+    """
+
+    request: Request
+    job: Request
+    checked: RestoreItem
+    inherited: dict[str, Any]
 
 
 class Planner:
@@ -78,15 +94,17 @@ class Planner:
             hint = {"text": "These images look like the frames of a video.", "action": "Open as photographs"}
             place = self.locate(looked.task.target, looked.request.output)
             return facts | describe_sequence(looked) | resolved.describe() | {"hints": [hint], "place": place}
-        looked, item = self._look_at(file)
+        looked, item, settled = self._look_at(file)
         # the plan passes over what is at the target, but a command must not
         command = [word for word in item.command if word not in ("--overwrite", "--restart")]
         facts = self.actions.describe(looked, item.preset or "chosen", command)
+        resolved.add_earlier(settled.inherited)
         resolved.add_automatic({name: one for name, one in list_controls(item).items() if name not in SHOWN_OTHERWISE})
-        _, checked = self.find_earlier().follow(looked.request)
-        target = checked.target if checked.state == MADE_EARLIER and checked.target else looked.task.target
-        facts["place"] = self.locate(target, looked.request.output)
-        facts["followed"] = list(map(control_name, checked.followed))
+        facts["place"] = self.locate(looked.task.target, settled.request.output)
+        facts["is_finished"] = settled.checked.state == MADE_EARLIER
+        facts["followed"] = list(map(control_name, settled.checked.followed))
+        facts["inherited"] = list(settled.inherited)
+        facts["warnings"] += warn_of_unused_size(looked.request, item)
         return facts | describe_item(item) | resolved.describe()
 
     def describe(self, file: OpenFile) -> dict[str, Any]:
@@ -102,10 +120,10 @@ class Planner:
         item = self._find(request)
         earlier = ""
         if item.target:
-            with arguments_checked():
-                request, checked = self.find_earlier().follow(self.name_result(request, file, item))
+            settled = self.settle(request, file, item, self.find_earlier())
+            request = settled.job
             with self.estimates.lend(self.actions.queue) as models:
-                item, earlier = plan_request(request, models, checked)
+                item, earlier = self._plan(settled, models)
         if item.state != "planned":
             return facts | {"state": item.state, "summary": shortened(item.summary, self.folders)}
         return facts | describe_item(item) | self._estimate(request, item.seconds, item.bytes) | {"earlier": earlier}
@@ -122,16 +140,16 @@ class Planner:
         output = self.folders.choose_output(controls.folder).output / FOLDER
         return replace(request, restore_into=str(output), seconds=float(file.get("seconds") or 0))
 
-    def name_result(self, request: Request, file: OpenFile, item: RestoreItem) -> Request:
+    def _name_result(self, request: Request, file: OpenFile, item: RestoreItem, results: EarlierResults) -> Request:
         """Return the request with its target, under the typed name and type. item: as found. Raises OseDiffError."""
         if item.target is None:
             raise MediaError(f"{item.name}: {item.summary}")
-        controls = controls_from(file["controls"])
+        typed = file["controls"]  # no preset sets these
         is_image = item.kind == "photo"
-        stem, typed_suffix = split_name(controls.name.strip())
-        suffix = (controls.image_format if is_image else controls.container) or typed_suffix
+        stem, typed_suffix = split_name(str(typed.get("name") or "").strip())
+        suffix = str(typed.get("image_format" if is_image else "container") or typed_suffix)
         with arguments_checked():
-            usual = create_restorer(request).name_result(item).target
+            usual = results.open_restorer(request).name_result(item).target
         assert usual is not None
         name = self.folders.writable((stem or usual.stem) + (suffix or usual.suffix)).name
         target = shorten_name(usual.with_name(name))
@@ -140,6 +158,25 @@ class Planner:
         is_named = bool(stem or suffix) and not target == usual == item.target
         request = replace(request, target=str(target), is_image=is_image, is_named=is_named)
         return request if stem else self.names.choose_target(request)
+
+    def settle(self, request: Request, file: OpenFile, item: RestoreItem, results: EarlierResults) -> Settled:
+        """Name a result, and make an earlier one's corrections chosen options, which a job has under any name.
+
+        item: as found. Raises OseDiffError.
+        """
+        request = self._name_result(request, file, item, results)
+        with arguments_checked():
+            job, checked = results.follow(request)
+            corrections = {control_name(name): one for name, one in results.recall_corrections(job, checked).items()}
+            allowed = {*file.get("inherits", form())} - file["controls"].keys()
+            inherited = {name: value for name, value in corrections.items() if name in allowed}
+            if corrections:
+                completed = self.build_request(file | {"controls": file["controls"] | inherited})
+                request = replace(
+                    completed, target=request.target, is_image=request.is_image, is_named=request.is_named
+                )
+                job, checked = results.follow(replace(request, keeps_corrections=False))
+        return Settled(request, replace(job, keeps_corrections=False), checked, inherited)
 
     def locate(self, target: Path, output: Path | None = None) -> str:
         """Return where a result goes, as seen from an output folder if it is in there. None is the usual one."""
@@ -153,10 +190,11 @@ class Planner:
         source = Path(request.source)
         return find_sources(source, request.restore_into, root=self.names.choose_root(source))[0]
 
-    def _look_at(self, file: OpenFile) -> tuple[Looked, RestoreItem]:
+    def _look_at(self, file: OpenFile) -> tuple[Looked, RestoreItem, Settled]:
         request = self.build_request(file)
-        request = self.name_result(request, file, self._find(request))
-        item, _ = plan_request(request)
+        settled = self.settle(request, file, self._find(request), self.find_earlier())
+        request = settled.job
+        item, _ = self._plan(settled)
         if item.state != "planned":
             has_subject = item.summary.startswith("--") or Path(item.summary).is_absolute()
             raise OutputError(item.summary if has_subject else f"{item.source.name}: {item.summary}")
@@ -168,69 +206,15 @@ class Planner:
         else:
             raise OutputError(planned.reason)
         model = chosen_model(plan, task.options, model=item.model)
-        return Looked(request, plan, model, disabled_controls(request, model, plan), task), item
+        return Looked(request, plan, model, disabled_controls(request, model, plan), task), item, settled
 
-
-def plan_request(
-    request: Request, models: ModelCache | None = None, checked: RestoreItem | None = None
-) -> tuple[RestoreItem, str]:
-    """Return a file's plan even if it has a result, and what that is. Raises OutputError.
-
-    It is "finished", "damaged" if it lacks video, "other" for other settings, "taken" for a file that is not of this
-    source, or "" for none.
-    models: for an estimate. checked: the request's item, if `Restorer.check` has seen it already.
-    """
-    with arguments_checked():
-        found = build_item(request)
-        checked = checked or create_restorer(request).check(found)
-        earlier = ""
-        if checked.needs_overwrite:
-            earlier = "taken" if checked.state == "failed" else "other"
-        elif checked.state == MADE_EARLIER:
-            earlier = MADE_EARLIER
-        elif checked.is_damaged:
-            earlier = "damaged"
-        restorer = create_restorer(request, models, redoes=bool(earlier))
-        return restorer.plan(found, estimate=models is not None), earlier
-
-
-def describe_item(item: RestoreItem) -> dict[str, Any]:
-    return {
-        "state": item.state,
-        "kind": item.kind,
-        "summary": item.summary,
-        "findings": item.findings,
-        "controls": list_controls(item),
-        "hints": [describe_hint(words, reason) for words, reason in item.suggestions],
-    }
-
-
-def describe_sequence(looked: Looked) -> dict[str, Any]:
-    summary = f"image sequence: upscale to {looked.plan.width}x{looked.plan.height}"
-    return {"state": "planned", "kind": "video", "summary": summary, "findings": ["image sequence"]}
-
-
-def list_controls(item: RestoreItem) -> dict[str, Any]:
-    """Return the values with which the controls do what is planned."""
-    preset = read_preset(item.preset) if item.preset else Preset(NO_PRESET)
-
-    def apply(options: Any) -> Any:
-        return replace(options, **{name: value for name, value in item.settings.items() if hasattr(options, name)})
-
-    planned = replace(preset, image=apply(preset.image), video=apply(preset.video), encoding=apply(preset.encoding))
-    size = planned.video.size or f"x{planned.image.scale:g}"
-    container = item.target.suffix if item.target and item.kind == "video" else ".mp4"
-    return settings_of(planned) | {"preset": preset.name, "model": item.model, "size": size, "container": container}
-
-
-def describe_hint(words: str, reason: str) -> dict[str, Any]:
-    """Return a suggestion with the control and the value that follow it. words: a flag, perhaps with a value."""
-    flag, _, value = words.partition(" ")
-    spec = next(spec for spec in offered_options().values() if spec.flag == flag)
-    control = form()[control_name(spec.name)]
-    return {
-        "text": f"{reason[0].upper()}{reason[1:]}.",
-        "action": f"Use {value}" if value else control.label,
-        "control": control.name,
-        "value": value or spec.bare or True,
-    }
+    def _plan(self, settled: Settled, models: ModelCache | None = None) -> tuple[RestoreItem, str]:
+        """Return a file's plan even if it has a result, and what that is. models: for an estimate."""
+        job = settled.job
+        earlier = name_earlier(settled.checked)
+        # a job that replaces another in the queue, or gets a second name, does not go on with its repairs
+        rivals = (one.request for one in self.actions.queue.listed() if one.state in OPEN)
+        has_rival = any(one.target == job.target and one.key != job.key for one in rivals)
+        with arguments_checked():
+            restorer = create_restorer(job, models, redoes=bool(earlier) or has_rival)
+            return restorer.plan(build_item(job), estimate=models is not None), earlier

@@ -3,15 +3,18 @@
 import hashlib
 import os
 import threading
+from collections.abc import Iterable
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
 from cli.web_ui.json_files import read_json, write_json
 from cli.web_ui.memory import Memory
 from cli.web_ui.request import Request
 from cli.web_ui.work import build_item
-from osediff_video import OseDiffError, RestoreItem, Restorer
+from osediff_video import MADE_NOW, OseDiffError, RestoreItem, Restorer
 from osediff_video.job.result_store import REPORT_FOLDER
+from osediff_video.workflow.batch.restore_item import State
 from osediff_video.workflow.restore.records import find_in_output
 from osediff_video.workflow.restore.report import NAME as REPORT
 
@@ -29,20 +32,24 @@ class Reports:
     def update(self, request: Request, reason: str = "") -> None:
         """Note how a job has ended, and write its report. reason: why it has failed."""
         if request.restore_into:
-            self.note(request, reason)
+            item = replace(build_item(request), state="failed" if reason else MADE_NOW, summary=reason)
+            self.note(request.restore_into, [item])
             self.memory.store_outputs([request.restore_into])
             self.write(request.restore_into)
 
-    def note(self, request: Request, reason: str) -> None:
-        """Store why a source has no result; without a reason, that it has one."""
-        with self.lock, suppress(OSError, ValueError):
-            failures = read_json(self.file)
-            if reason:
-                name = build_item(request).name
-                failures[request.source] = {"folder": request.restore_into, "name": name, "reason": reason}
-            elif failures.pop(request.source, None) is None:
-                return
-            write_json(self.file, failures)
+    def note(self, folder: str, items: Iterable[RestoreItem]) -> None:
+        """Store why sources have no result in a folder, and forget that of those that are done."""
+        with self.lock, suppress(OSError):
+            stored = read_json(self.file)
+            failures = dict(stored)
+            for item in items:
+                if item.state == MADE_NOW:
+                    failures.pop(str(item.source), None)
+                else:
+                    failure = {"folder": folder, "name": item.name, "reason": item.summary, "state": item.state}
+                    failures[str(item.source)] = failure
+            if failures != stored:
+                write_json(self.file, failures)
 
     def write(self, folder: str) -> None:
         """Write the report of a folder of results. A result counts without it, so a failure is not raised."""
@@ -73,7 +80,8 @@ class Reports:
             with suppress(KeyError, TypeError):  # a damaged file
                 if failure["folder"] == folder and os.path.lexists(source):
                     reason = str(failure["reason"]).removeprefix(f"{source}: ")
-                    items.append(RestoreItem(Path(source), str(failure["name"]), state="failed", summary=reason))
+                    state: State = "skipped" if failure.get("state") == "skipped" else "failed"
+                    items.append(RestoreItem(Path(source), str(failure["name"]), state=state, summary=reason))
         return items
 
 

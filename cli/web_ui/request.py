@@ -38,6 +38,7 @@ class Request:
     chosen: for such a job, the options that the user has set; the others are automatic.
     overwrite, is_named: for such a job, as in `restore` and `RestoreItem`.
     seconds: the estimate that was shown before the start; 0 without one.
+    keeps_corrections: as in `Restorer`; False once `Planner.settle` has made them chosen options.
     """
 
     source: str
@@ -61,6 +62,7 @@ class Request:
     overwrite: bool = False
     is_named: bool = False
     seconds: float = 0.0
+    keeps_corrections: bool = True
 
     @property
     def base(self) -> Preset:
@@ -94,7 +96,8 @@ class Request:
     def settings_key(self) -> str:
         """Return a text that is equal for requests that treat their sources alike, wherever the results go."""
         places = {"source": "", "target": "", "restore_into": "", "is_image": False, "is_named": False}
-        values = asdict(self) | places | {"overwrite": False, "seconds": 0, "chosen": sorted(self.chosen)}
+        handling = {"overwrite": False, "seconds": 0, "keeps_corrections": False}
+        values = asdict(self) | places | handling | {"chosen": sorted(self.chosen)}
         return json.dumps(values, sort_keys=True)
 
     @property

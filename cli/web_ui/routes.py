@@ -25,8 +25,10 @@ from cli.web_ui.form import PREFIX
 from cli.web_ui.middleware import OwnerOnly, QuietStop, SameOriginOnly, answer
 from cli.web_ui.models import Models, list_prefilter_files
 from cli.web_ui.planning import Planner
+from cli.web_ui.queue_facts import count_jobs
 from cli.web_ui.restoring import Start
 from cli.web_ui.views import Views, picture_of, read_poster
+from cli.web_ui.waits import Waits
 from osediff_video import OseDiffError
 
 NO_REPORT = "There is nothing to show: the results in this output folder were moved or deleted."
@@ -66,11 +68,13 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
     """Return the routes that answer in JSON. is_local: the browser runs on this machine."""
     models = Models()
     planner = Planner(actions)
+    waits = Waits()
 
     def status(request: Request) -> Response:
-        previewing = views.progress(request.query_params.get("client", ""))
-        facts = {"jobs": actions.listed(is_local), "preview": previewing, "downloads": models.progress()}
-        return answer(facts | {"report": actions.queue.reports.link_latest()})
+        client = request.query_params.get("client", "")
+        progress = {"preview": views.progress(client), "wait": waits.describe(client), "downloads": models.progress()}
+        report = actions.queue.reports.link_latest()
+        return answer({"jobs": actions.listed(is_local), "report": report} | count_jobs(actions.queue) | progress)
 
     def setup(_: Request) -> Response:
         remembered = actions.queue.memory.recall_settings()
@@ -82,6 +86,10 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         except ClientDisconnect:
             return Response(status_code=400)
         return answer({"source": str(path)})
+
+    def open_source(body: Body) -> Body:
+        with waits.reporting(body.get("client", "")) as report:
+            return open_path(actions.folders, body["source"], bool(body.get("as_photos")), report)
 
     def save_preset(body: Body) -> Body:
         return actions.save_preset(body["name"], controls_from(body["controls"]), bool(body.get("overwrite")))
@@ -101,20 +109,24 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         post("output", lambda body: {"path": str(actions.folders.choose_output(body["path"], create=True).output)}),
         post("output/check", lambda body: {"is_ready": actions.folders.can_write_to(body["path"])}),
         post("sample", lambda _: {"source": str(actions.sample())}),
-        post("open", lambda body: open_path(actions.folders, body["source"], bool(body.get("as_photos")))),
+        post("open", open_source),
         post("settings", lambda body: actions.check(body["controls"])),
         *list_view_routes(actions, views, planner),
         post("plan", planner.inspect),
         post("findings", planner.describe),
-        *list_queue_routes(actions, planner, is_local),
+        *list_queue_routes(actions, planner, waits, is_local),
     ]
 
 
-def list_queue_routes(actions: Actions, planner: Planner, is_local: bool) -> list[BaseRoute]:
+def list_queue_routes(actions: Actions, planner: Planner, waits: Waits, is_local: bool) -> list[BaseRoute]:
     """Return the routes that change the queue."""
 
     def jobs() -> Body:
-        return {"jobs": actions.listed(is_local)}
+        return {"jobs": actions.listed(is_local)} | count_jobs(actions.queue)
+
+    def restore(body: Body) -> Body:
+        with waits.reporting(body.get("client", "")) as report:
+            return Start(planner, body["earlier"], report).add(body["files"], body.get("skipped", ())) | jobs()
 
     def act(body: Body) -> Body:
         actions.act(actions.queue.find_number(body["job"]), body["action"], is_local)
@@ -128,7 +140,7 @@ def list_queue_routes(actions: Actions, planner: Planner, is_local: bool) -> lis
         return jobs()
 
     return [
-        post("restore", lambda body: Start(planner, body["earlier"]).add(body["files"]) | jobs()),
+        post("restore", restore),
         post("queue/pause", lambda _: act_on_all(actions.queue.pause, "running", "waiting")),
         post("queue/resume", lambda _: act_on_all(actions.queue.resume, "paused")),
         post("queue/cancel", lambda _: act_on_all(actions.queue.remove, "waiting")),

@@ -104,6 +104,7 @@ def create_restorer(request: Request, models: ModelCache | None = None, redoes: 
         restart=redoes,
         models=models,
         keeps_private=request.keeps_private,
+        keeps_corrections=request.keeps_corrections,
     )
 
 

@@ -25,6 +25,13 @@ PHRASES = {
 
 IN_FILE_NAME = r"[^;:,()]*\w\.[A-Za-z]\w{1,3}\b"
 FLAG = re.compile(rf"(?<![^\s(`])--(no-)?([a-z][a-z-]*)(?![\w-]|{IN_FILE_NAME}|\.\w)(?: ([\w.:]*\w))?")
+ENCODERS = {
+    "libx264": "H.264", "libx265": "HEVC", "libsvtav1": "AV1", "libvpx-vp9": "VP9", "prores_ks": "ProRes",
+    "x264 and x265": "H.264 and HEVC",
+}  # fmt: skip
+ENCODER = re.compile(rf"(?<![^\s(])({'|'.join(ENCODERS)})(?![\w.-])")
+UNUSED_CRF = re.compile(r"(note: )?--crf \S+: without effect")
+"""A note that is left out: the control is disabled then, so the value is a preset's."""
 FIELD = re.compile(r"^[a-z_]+(?= must | \S+ needs |: )")
 
 
@@ -36,6 +43,7 @@ def name_controls(message: str) -> str:
     """Return a message with controls in place of options. An option without a control is marked as such."""
     for phrase, words in PHRASES.items():
         message = message.replace(phrase, words)
+    message = ENCODER.sub(lambda match: ENCODERS[match[0]], message)
     return FLAG.sub(reword_flag, FIELD.sub(reword_field, message))
 
 

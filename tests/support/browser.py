@@ -80,7 +80,7 @@ def build_user_environment(home):
 
 def read_redirect(home):
     """Return where the file leads that the browser was last given."""
-    file = Path.from_uri((home.parent / "opened").read_text().split()[-1])
+    file = Path((home.parent / "opened").read_text().splitlines()[-1])
     return re.search('href="(.*)"', file.read_text())[1]
 
 

@@ -57,7 +57,7 @@ def test_every_route_needs_the_token_which_survives_a_restart(home, tmp_path):
             token.encode() not in ask(address, path, cookie=cookie)[2] for path in (*GETS, "/?code=", "/?token=")
         )
         assert ask(address, "/api/status", cookie=cookie)[0] == 200
-        redirect = Path.from_uri((tmp_path / "opened").read_text().strip())
+        redirect = Path((tmp_path / "opened").read_text().strip())
         assert stat.S_IMODE(redirect.stat().st_mode) == 0o600
         code = read_redirect(home).removeprefix(address)
         assert token not in code and not re.search("[0-9a-f]{17}", redirect.name)
@@ -87,7 +87,7 @@ def test_a_second_start_opens_a_new_browser_and_its_bookmark_works(chromium, hom
         page = chromium.new_page()
         page.goto(address)
         shown_in(page.locator("p"), "This web UI is private")
-        for visited in ((tmp_path / "opened").read_text().strip(), address):
+        for visited in (f"file://{(tmp_path / 'opened').read_text().strip()}", address):
             page.goto(visited)
             wait_until_ready(page)
         page.close()
@@ -119,7 +119,7 @@ def test_another_port_gets_nothing_that_lasts_and_the_owner_gets_in_after_a_rest
         tab = context.new_page()
         visitor = context.new_page()
         with running_gui(home, home, "--open") as address, running_gui(home, home, "second") as second:
-            tab.goto((home.parent / "opened").read_text().strip())
+            tab.goto(f"file://{(home.parent / 'opened').read_text().strip()}")
             wait_until_ready(tab)
             visitor.goto(f"{second}/?token={TOKENS[second]}")
             wait_until_ready(visitor)
@@ -151,7 +151,7 @@ def test_another_port_gets_nothing_that_lasts_and_the_owner_gets_in_after_a_rest
 def test_a_code_works_once_and_not_for_long(tmp_path, monkeypatch):
     monkeypatch.setattr(Path, "home", lambda: tmp_path)
     access = Access(tmp_path)
-    files = [Path.from_uri(access.write_redirect("")) for _ in range(2)]
+    files = [Path(access.write_redirect("")) for _ in range(2)]
     used, late = (re.search(r"code=(\w+)", file.read_text())[1] for file in files)
     assert Access(tmp_path).redeem(used)
     assert not access.redeem(used)

@@ -288,12 +288,13 @@ def test_the_icon_shows_the_page_that_runs(folders, tmp_path, monkeypatch):
     monkeypatch.setattr("cli.web_ui.serve.make_folders", lambda *_, **__: folders)
     opened = []
     monkeypatch.setattr("click.launch", opened.append)
+    monkeypatch.setattr(Path, "home", lambda: tmp_path)
     queue_folder(folders).mkdir(parents=True)
     with Queue(queue_folder(folders), never):
         (queue_folder(folders) / "address").write_text("http://127.0.0.1:7861")
         for words in (["--open"], []):
             said = CliRunner().invoke(cli, ["gui", str(tmp_path), *words])
-            assert said.exit_code == 0 and opened.pop().startswith("http://127.0.0.1:7861/?code=")
+            assert said.exit_code == 0 and "http://127.0.0.1:7861/?code=" in Path(opened.pop()).read_text()
         said = CliRunner().invoke(cli, ["gui", str(tmp_path), "--host", "0.0.0.0"])
         assert said.exit_code == 1 and "http://127.0.0.1:7861/?token=" in said.output
 

@@ -2,6 +2,8 @@
 
 import random
 import shlex
+import tempfile
+from pathlib import Path
 
 import numpy as np
 import pytest
@@ -167,6 +169,71 @@ def test_drawn_combinations_give_one_result_also_after_saving_and_a_restart(chro
             if not form["crop"] and not form["container"]:
                 now = read_plan(page)
                 assert (now[0].partition(";")[0], *now[1:]) == (text.partition(";")[0], output_format, form)
+
+
+def restore_as_shown(page, tmp_path, answer=None):
+    """Restore the open file, and return the name of its result, which has the frames of Command line."""
+    shown = read_plan(page)[0].rpartition("Restored/")[2]
+    expected = run_shown_command(page, Path(tempfile.mkdtemp(dir=tmp_path), shown))
+    with page.expect_response(lambda one: one.url.endswith("/restore") and "conflicts" not in one.json()) as queued:
+        start(page)
+        if answer:
+            button(page, answer).click()
+    latest = queued.value.json()["jobs"][-1]
+    assert (latest["result_name"] == shown) == (answer != "Keep both")
+    while (state := page.request.get(f"{page.url}api/status").json()["jobs"][-1]["state"]) in ("waiting", "running"):
+        page.wait_for_timeout(100)
+    assert state == "done"
+    assert read_picture(Path(latest["place"])) == expected
+    return latest["result_name"]
+
+
+@pytest.mark.parametrize("count", [4, pytest.param(16, marks=pytest.mark.slow)])
+def test_after_an_earlier_result_the_job_is_still_the_shown_plan(chromium, sources, tmp_path, count):
+    draw = random.Random(7)
+    undoings = [None, "Reset", "Remove"]
+    cases = [(None, "Keep both"), ("Reset", "Keep both"), ("Remove", "Replace"), (None, "Replace")]
+    cases += [(draw.choice(undoings), draw.choice(["Keep both", "Replace"])) for _ in range(count - len(cases))]
+    with serving(sources, tmp_path) as (address, _), looking(chromium, address) as page:
+        for number, (undoing, answer) in enumerate(cases):
+            name = f"tape {number}.mkv"
+            write_video(sources / name, [512 * frame for frame in range(2 + number)], size=(480, 720), codec="ffv1")
+            change(page, "Model", "none")
+            change(page, "Resolution", "x1")
+            show_file(page, name)
+            button(page, "Use 16:9").click()
+            command_has(page, "--aspect 16:9")
+            restore_as_shown(page, tmp_path)
+
+            button(page, "Close all").click()
+            show_file(page, name)
+            shown_in(page.locator("#hints"), "Aspect ratio comes from the earlier result")
+            shown_in(page.locator("#plan-text"), "saved earlier as")
+            if undoing:
+                button(page, undoing).click()
+            change(page, "Model", "none")
+            change(page, "Resolution", "x1")
+            change(page, *draw.choice([("Deinterlace", "on"), ("Codec", "x264"), ("Resolution", "720p")]))
+            assert ("--aspect 16:9" in page.locator("#command").input_value()) == (undoing is None)
+            assert control(page, "Aspect ratio").input_value() == ("auto" if undoing else "16:9")
+            restore_as_shown(page, tmp_path, answer)
+            button(page, "Reset").click()
+            button(page, "Close all").click()
+
+
+def test_reset_takes_back_the_trim_and_the_name_which_no_later_result_gets(page, films, tmp_path):
+    write_video(films / "named.mp4", [512 * n for n in range(20)], size=(48, 64))
+    control(page, "Model").select_option("none")
+    open_source(page, "named.mp4")
+    control(page, "Restore only the selection").check()
+    start(page, "mine")
+    shown_in(job(page, "mine.mp4").locator(".state"), "done", LONG_MS)
+    button(page, "Reset").click()
+    assert not control(page, "Restore only the selection").is_checked()
+    assert control(page, "File name").input_value() == ""
+    change(page, "Model", "none")
+    change(page, "Resolution", "x1")
+    assert restore_as_shown(page, tmp_path) == "named.mp4"
 
 
 def test_a_drawn_crop_stays_with_its_file_and_other_changes_end_the_drawing(page, films):

@@ -8,6 +8,7 @@ from PIL import Image
 
 from osediff_video import Encoding, probe, upscale
 from tests.support.browser import (
+    LONG_MS,
     MARKUP,
     button,
     clear,
@@ -117,6 +118,30 @@ def test_a_folder_opens_and_is_queued_with_settings_by_file(page, films, count):
     if count > 3:
         button(page, "Cancel waiting").click()
     clear(page, "001.mp4")
+
+
+@pytest.mark.parametrize("count", [300, pytest.param(30_000, marks=pytest.mark.slow)])
+def test_a_large_folder_opens_and_survives_a_reload(page, films, count):
+    (folder := films / f"{count} photographs of the whole family, with all holidays and birthdays").mkdir()
+    for number in range(count):
+        Image.new("RGB", (16 + number % 7, 16)).save(folder / f"IMG_{number:05}.jpg")
+    page.get_by_label("Path of a file").fill(folder.name)
+    button(page, "Open").click()
+    if count > 1000:
+        shown_in(page.locator("#wait"), "files", LONG_MS)
+    shown_in(page.locator("#file-count"), f"{count} files", LONG_MS)
+    page.locator("#files").evaluate("list => list.scrollTop = list.scrollHeight")
+    last = f"IMG_{count - 1:05}.jpg"
+    page.locator("#files .file", has_text=last).click()
+    control(page, "File name").fill("the last")
+    control(page, "File name").press("Tab")
+    reload(page)
+    shown_in(page.locator("#file-count"), f"{count} files")
+    shown_in(page.locator("#files [aria-current=true]"), last)
+    command_has(page, "the last")
+    assert page.locator("#files .file").count() <= 400
+    button(page, f"Close {last}").click()
+    shown_in(page.locator("#file-count"), f"{count - 1} files")
 
 
 def test_a_preset_changes_only_what_it_sets_and_a_saved_one_comes_back(page):

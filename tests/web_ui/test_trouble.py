@@ -14,9 +14,11 @@ import numpy as np
 import pytest
 from PIL import Image
 
+from cli.web_ui.actions import SAMPLE
 from cli.web_ui.browsing import open_path
 from cli.web_ui.controls import controls_from
 from cli.web_ui.entries import Entry, locate_entry, stamp_of, write_entry
+from cli.web_ui.facts import shortened
 from cli.web_ui.folders import make_folders, make_personal_folders
 from cli.web_ui.planning import Planner
 from cli.web_ui.request import Request
@@ -194,9 +196,87 @@ def test_the_dialog_names_the_file_that_is_lost_and_the_command_replaces_nothing
         session.add("a.mp4")
         session.finish()
         assert not re.search("--overwrite|--restart", session.plan("b.mp4", name="a")["command"])
-        (root / "Restored" / "a.mp4").rename(root / "Restored" / "for grandma.mp4")
         (line,) = session.add("a.mp4", size="x2", start=0.04, end=0.1, only_stretch=True)["conflicts"]
-        assert line.startswith("for grandma.mp4 ") and "--" not in line and "/" not in line
+        assert line.startswith("a.mp4 ") and "--" not in line and "/" not in line
+
+
+def test_a_result_under_another_name_counts_as_finished_and_is_never_replaced(root):
+    with started(root) as session:
+        session.add("a.mp4")
+        session.finish()
+        renamed = (root / "Restored/a.mp4").rename(root / "Restored/for grandma.mp4")
+        before = renamed.read_bytes()
+        plan = session.plan("a.mp4")
+        assert plan["is_finished"] and plan["name"] == renamed.name
+        assert session.plan("a.mp4", size="x2")["name"] == "a.mp4"
+        assert session.add("a.mp4", size="x2", earlier="replace") == {"errors": []}
+        session.finish()
+        assert renamed.read_bytes() == before and (root / "Restored/a.mp4").exists()
+
+
+def test_the_plan_has_no_repair_of_a_job_that_it_would_replace(root):
+    write_video(root / "long.mp4", [512 * n for n in range(130)], size=(48, 64))
+
+    def work(request, progress):
+        def pause(state):
+            if state.frames:
+                session.queue.pause(1)
+            progress(state)
+
+        return carry_out(request, pause)
+
+    with started(root, work) as session:
+        session.add("long.mp4", **{"options.deflicker": True})
+        assert session.finish() == ["paused"]
+        assert "--deflicker" not in session.plan("long.mp4")["command"]
+
+
+def test_the_report_lists_a_raw_file_of_an_opened_folder(root):
+    (root / "shot.cr2").write_bytes(b"II*\0" + bytes(100))
+    with started(root) as session:
+        opened = open_path(session.actions.folders, str(root))
+        Start(session.planner, "ask").add([one | {"controls": PLAIN} for one in opened["files"]], opened["skipped"])
+        session.finish()
+    assert '<li class="skipped">shot.cr2: ' in (root / "Restored/restore-report.html").read_text()
+
+
+def test_files_of_one_name_differ_in_the_queue(root):
+    for year in ("1994", "1995"):
+        (root / year).mkdir()
+        write_video(root / year / "tape.mp4", [0, 512], size=(16, 24))
+    with started(root) as session:
+        session.add("1994/tape.mp4", "1995/tape.mp4")
+        assert [row["folder"] for row in session.actions.listed()] == ["1994", "1995"]
+
+
+def test_a_preset_keeps_full_hd_and_a_smaller_size_is_named_as_unused(root):
+    write_video(root / "hd.mp4", [0], size=(1080, 1920))
+    with started(root) as session:
+        plan = session.plan("hd.mp4", size="auto", preset="web")
+        assert plan["output_format"].startswith("1920x1080") and plan["controls"]["size"] == "1080p"
+        assert not plan["warnings"]
+        assert "720p is not used" in session.plan("hd.mp4", size="720p")["warnings"][0]
+
+
+def test_automatic_values_are_those_of_the_present_settings(root):
+    shutil.copyfile(SAMPLE, root / "sample.mp4")
+    with started(root) as session:
+        session.plan("sample.mp4", model="lite-x2", size="x2")
+        after_another = session.plan("sample.mp4", model="lite-x2", size="x1")["restoration"]
+        session.actions.estimated = None, None
+        assert session.plan("sample.mp4", model="lite-x2", size="x1")["restoration"] == after_another
+
+
+def test_messages_have_the_words_of_the_form(root):
+    with started(root) as session:
+        plan = session.plan("a.mp4", codec="prores")
+        assert "CRF" not in str(plan["warnings"] + plan["notes"])
+        assert plan["disabled"]["options.max_zoom"].endswith("is off.")
+        with pytest.raises(OutputError) as refusal:
+            session.plan("a.mp4", codec="x265", container=".webm")
+        assert shortened(str(refusal.value), session.actions.folders).startswith(
+            "a.mp4: HEVC cannot be written to webm;"
+        )
 
 
 def test_pause_holds_the_queue_replace_takes_over_and_cancel_leaves_no_folder(root):

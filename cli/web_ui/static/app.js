@@ -1,5 +1,5 @@
 // The open files and what the buttons do with them. The server owns the queue.
-import { $, api, clock, duration, say, showElapsed, size } from './common.js';
+import { $, api, client, clock, count, duration, listSome, say, showElapsed, size } from './common.js';
 import * as crop from './crop.js';
 import * as fileList from './files.js';
 import * as folders from './folders.js';
@@ -15,7 +15,7 @@ import * as uploads from './uploads.js';
 import * as viewer from './viewer.js';
 import * as workspace from './workspace.js';
 
-const POLL_MS = 1000, client = String(Math.random()).slice(2);
+const POLL_MS = 1000;
 const BUSY_POLL_MS = 400;
 const { files, getSettings } = workspace;
 let file = workspace.savedFile, plan = null, result = null, busy = false, inspections = 0, shownKey = null, finished = null, step = '';
@@ -26,18 +26,18 @@ let lacksOutput = false;
 const controlsOf = (one) => ({
   ...getSettings(one), folder: workspace.getOutput(), name: one.name ?? '', only_stretch: Boolean(one.trim), start: one.start, end: one.end,
 });
-const requestOf = (one) => ({ source: one.source, controls: controlsOf(one), client });
+const requestOf = (one) => ({ source: one.source, controls: controlsOf(one), inherits: one.inherits, client });
 /** The time of the live frame: where a video was last seen, or else the start of the selection. */
 const timeOf = (one) => one.seenAt ?? one.start ?? 0;
 /** A preview of another part or shape of the frame gives way to the source, on which the crop is drawn. */
-const framingOf = () => JSON.stringify([getSettings(file).crop, getSettings(file)['options.aspect']]);
+const framingOf = () => JSON.stringify([file.inherits, ...['crop', 'options.aspect'].map((name) => getSettings(file)[name])]);
 const sorted = (values) => Object.entries(values).sort();
 /** Everything that a preview and its estimate depend on. A comparison of models does not depend on the chosen one. */
-const keyOf = (one, compared) => JSON.stringify([sorted({ ...getSettings(one), ...compared && { model: '' } }), one.trim ? [one.start, one.end] : null]);
+const keyOf = (one, compared) => JSON.stringify([sorted({ ...getSettings(one), ...compared && { model: '' } }), one.inherits, one.trim ? [one.start, one.end] : null]);
 /** Everything that the live frame depends on; it is not encoded. */
 function markFrame(one) {
   const values = sorted(getSettings(one)).filter(([name]) => settings.controls[name]?.group !== 'Output');
-  return { source: one.source, start: one.start, at: timeOf(one), framing: framingOf(), key: JSON.stringify(values) };
+  return { source: one.source, start: one.start, at: timeOf(one), framing: framingOf(), key: JSON.stringify([values, one.inherits]) };
 }
 
 function complain(text) { say('notice', [$('notice').textContent, text].filter(Boolean).join('\n')); }
@@ -46,7 +46,7 @@ function render() {
   workspace.save(file);
   const stale = Boolean(file?.preview) && file.preview.key !== keyOf(file, file.preview.compared);
   const valid = plan && !plan.refused;
-  settings.show(getSettings(file), plan ?? general);
+  settings.show(getSettings(file), plan ?? general, planning);
   models.showChosen(Boolean(valid) && !busy, planning ? undefined : plan?.model);
   $('analyzing').hidden = !file || Boolean(plan);
   Object.assign($('crop-draw'), { disabled: !plan?.frame, ariaPressed: drawing });
@@ -60,7 +60,7 @@ function render() {
 }
 
 function renderFiles() {
-  $('file-count').textContent = files.length === 1 ? '1 file' : `${files.length} files`;
+  $('file-count').textContent = count(files.length, 'file');
   fileList.show(files, file);
   renderPlan();
 }
@@ -69,9 +69,9 @@ function renderFiles() {
 function renderPlan() {
   const valid = plan && !plan.refused;
   summary.show(valid ? plan : null, planning);
-  summary.showHints(valid ? plan.hints ?? [] : []);
+  summary.showHints(valid ? plan : null);
   $('plan').hidden = !file || Boolean(result);
-  $('plan-text').textContent = valid ? `${plan.summary}; save as ${plan.place}` : plan?.refused ?? 'analyzing…';
+  $('plan-text').textContent = valid ? `${plan.summary}; ${plan.is_finished ? 'saved earlier' : 'save'} as ${plan.place}` : plan?.refused ?? 'analyzing…';
   start.show(files, files.length === 1 && !valid);
 }
 
@@ -150,9 +150,9 @@ async function inspect(changed = true) {
 }
 
 async function open(path, show = true, asPhotos = false) {
-  const opened = await api('open', { source: path, as_photos: asPhotos }), known = new Set(files.map((one) => one.source));
-  files.push(...opened.files.map((one, index) => ({ ...one, kind: opened.kinds[index] })).filter((one) => !known.has(one.source)));
-  complain(opened.skipped.join('\n'));
+  const opened = await api('open', { source: path, as_photos: asPhotos, client });
+  workspace.add(opened);
+  complain(listSome(opened.skipped.map(({ label, reason }) => `${label}: ${reason}`)).join('\n'));
   if (show) select(files.find((one) => one.source === opened.source)); else render();
 }
 
@@ -244,6 +244,11 @@ function showResult(shown) {
   $('result').scrollIntoView({ block: 'start' });
 }
 
+function closeResult() {
+  result = null;
+  render();
+}
+
 async function compare(id) {
   const job = await api(`queue/${id}/compare`, {});
   const unplayable = () => complain(`${job.name}: this browser cannot show it. Download it instead.`);
@@ -270,7 +275,10 @@ async function watchOutput() {
 async function poll() {
   try {
     const status = await api('status?client=' + client), done = status.jobs.filter((job) => job.state === 'done');
-    queue.show(status.jobs);
+    queue.show(status);
+    $('wait').hidden = !status.wait;
+    $('wait-text').textContent = status.wait;
+    if (result?.job && !status.jobs.some((job) => job.id === result.job)) closeResult();
     Object.assign($('report'), { hidden: !status.report, href: status.report ?? '' });
     models.showProgress(status.downloads);
     if (status.preview && busy) {
@@ -291,6 +299,7 @@ async function poll() {
   } catch (error) {
     if ($('offline').textContent !== error.message) $('offline').textContent = error.message;  // or it is read out again
     $('offline').hidden = false;
+    $('wait').hidden = true;
   }
   setTimeout(poll, busy ? BUSY_POLL_MS : POLL_MS);
 }
@@ -298,13 +307,13 @@ async function poll() {
 fileList.start({
   select,
   close(one) {
-    files.splice(files.indexOf(one), 1);
+    workspace.close(one);
     select(one === file ? files[0] : file);
   },
   requestOf,
   keyOf: (one) => JSON.stringify([keyOf(one), one.name, workspace.getOutput()]),
   describeOwn: workspace.describeOwn,
-  isBusy: () => planning || busy,
+  isBusy: () => planning || busy || start.isQueueing(),
   found: renderPlan,
 });
 const setup = await api('setup');
@@ -329,11 +338,16 @@ uploads.start(setup, {
 });
 summary.onHint((name, value) => {
   if (!name) {  // the hint of an image sequence
-    const [{ source }] = files.splice(files.indexOf(file), 1);
+    const { source } = file;
+    workspace.close(file);
     open(source, true, true).catch((error) => complain(error.message));
     return;
   }
   settings.set(name, value, true);
+});
+summary.onRemove((name) => {
+  file.inherits = plan.inherited.filter((other) => other !== name);
+  inspect();
 });
 timeline.onPick(() => {
   file.seenAt = undefined;
@@ -345,7 +359,7 @@ crop.onAdjust(() => { drawing = true; render(); });  // or the live frame would 
 $('open-folder').onclick = () => folders.choose({
   title: 'Open a folder', action: 'Open this folder', from: setup.folder,
   hint: 'Opens its videos and photographs, with all subfolders. The frames of a video open as one image sequence.',
-  accept: (path) => { say('notice'); return open(path); },
+  accept(path) { openNamed(path); },  // which may take long, so the dialog closes first
 });
 $('output-change').onclick = () => folders.choose({
   title: 'Output folder', action: 'Use this folder', from: workspace.getOutput() || setup.output, fallback: setup.folder,
@@ -357,7 +371,7 @@ $('output-change').onclick = () => folders.choose({
   },
 });
 $('close-all').onclick = () => {
-  files.length = 0;
+  workspace.close();
   for (const id of ['notice', 'start-error']) say(id);
   select(undefined);
 };
@@ -373,6 +387,7 @@ $('own-settings').onchange = ({ target }) => {
 };
 $('reset').onclick = () => {
   workspace.reset(file);
+  settings.controls.name.write('');
   settings.forget();
   inspect();
 };
@@ -381,7 +396,7 @@ $('comparison-close').onclick = () => {
   render();
   $('preview').focus();
 };
-$('restore').onclick = () => start.restore(files, requestOf, renderPlan);
+$('restore').onclick = () => start.restore(files, workspace.skipped, requestOf, renderFiles);
 $('play-source').onclick = playSource;
 $('open').onsubmit = (event) => { event.preventDefault(); openNamed($('path').value); };
 $('sample').onclick = () => openNamed(api('sample', {}).then((answer) => answer.source));
@@ -393,7 +408,7 @@ $('crop-draw').onclick = () => {
 $('preview').onclick = preview;
 $('stop').onclick = () => api('preview/stop', { client }).catch(() => {});
 $('still').onclick = () => work('Merging frames', async () => showResult(await api('still', { ...requestOf(file), at: viewer.position() })));
-$('result-close').onclick = () => { result = null; render(); };
+$('result-close').onclick = closeResult;
 addEventListener('focus', () => { if (plan?.refused && !planning) inspect(false); });
 addEventListener('pagehide', () => { if (busy) navigator.sendBeacon('api/preview/stop', JSON.stringify({ client })); });
 select(file);

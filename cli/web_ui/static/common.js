@@ -9,6 +9,14 @@ export function element(tag, text) {
   return made;
 }
 
+/** Names this tab to the server, which reports the progress of its requests. */
+export const client = String(Math.random()).slice(2);
+
+const MOST_LINES = 50;
+
+/** Return the first lines of a list that may have thousands. */
+export const listSome = (lines) => (lines.length > MOST_LINES ? [...lines.slice(0, MOST_LINES), `and ${lines.length - MOST_LINES} more`] : lines);
+
 export const clamp = (value, low, high) => Math.min(high, Math.max(low, value));
 
 export function clock(seconds) {

@@ -40,9 +40,10 @@ const KINDS = {
     const toggle = make('button', { type: 'button', className: 'auto', textContent: 'Auto', ariaLabel: `Auto ${label.toLowerCase()}` });
     const decimals = String(step).split('.')[1]?.length ?? 0;
     let isAuto = false, found;
+    let isOutdated = false;
     function show() {
       if (isAuto) input.value = found ?? min;
-      output.value = isAuto && found === undefined ? '–' : Number(input.value).toFixed(decimals);
+      output.value = isAuto && (found === undefined || isOutdated) ? '–' : Number(input.value).toFixed(decimals);
       input.ariaValueText = isAuto ? `Auto, ${found ?? 'not estimated'}` : output.value;
       toggle.ariaPressed = isAuto;
     }
@@ -57,7 +58,7 @@ const KINDS = {
         show();
       },
       setMaximum(value) { input.max = value; show(); },
-      showAutomatic(value) { found = value; show(); },
+      showAutomatic(value, outdated) { found = value; isOutdated = outdated; show(); },
     };
   },
 };

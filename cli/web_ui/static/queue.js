@@ -1,5 +1,5 @@
 // The list of jobs. Rows are updated in place, so that the keyboard focus survives the refresh every second.
-import { $, api, duration, say } from './common.js';
+import { $, api, count, duration, say } from './common.js';
 
 const rows = new Map(), filled = new WeakMap();
 const OPEN = ['waiting', 'running', 'paused'];
@@ -12,14 +12,17 @@ export function onCompare(callback) { compare = callback; }
 /** Return whether the queue still has to finish a job. key: that of a file's findings. */
 export const isUnfinished = (key) => unfinished.has(key);
 
-export function show(jobs) {
-  unfinished = new Set(jobs.filter((job) => OPEN.includes(job.state)).map((job) => job.key));
-  showCounts(jobs);
-  const isWorking = jobs.some((job) => ['waiting', 'running'].includes(job.state));
+/** status: the server's, with the totals of all jobs, and the rows of some hundreds. */
+export function show(status) {
+  const { jobs } = status;
+  const counts = { done: 0, running: 0, waiting: 0, paused: 0, failed: 0, ...status.counts };
+  unfinished = new Set(status.unfinished);
+  showCounts(counts, status.seconds, jobs.length);
+  const isWorking = counts.waiting + counts.running > 0;
   $('pause-all').hidden = !isWorking;
-  $('resume-all').hidden = isWorking || !jobs.some((job) => job.state === 'paused');
-  $('cancel-waiting').hidden = jobs.filter((job) => job.state === 'waiting').length < 2;
-  $('clear-done').hidden = jobs.filter((job) => job.state === 'done').length < 2;
+  $('resume-all').hidden = isWorking || !counts.paused;
+  $('cancel-waiting').hidden = counts.waiting < 2;
+  $('clear-done').hidden = counts.done < 2;
   const ids = new Set(jobs.map((job) => job.id));
   for (const [id, row] of rows) {
     if (!ids.has(id)) { row.remove(); rows.delete(id); }
@@ -30,7 +33,7 @@ export function show(jobs) {
     if (!rows.has(job.id)) rows.set(job.id, $('queue').appendChild($('job').content.firstElementChild.cloneNode(true)));
     const row = rows.get(job.id), there = $('queue').children[place], text = JSON.stringify(job);
     if (there !== row) there.before(row);
-    if (filled.get(row) !== text) fill(row, job);  // a folder can make a thousand rows
+    if (filled.get(row) !== text) fill(row, job);
     filled.set(row, text);
   }
 }
@@ -42,22 +45,20 @@ function sortJobs(jobs) {
   return [...others.sort((a, b) => ORDER[a.state] - ORDER[b.state]), ...done.reverse()];
 }
 
-function showCounts(jobs) {
-  const countOf = (state) => jobs.filter((job) => job.state === state).length;
-  const left = jobs.filter((job) => ['waiting', 'running'].includes(job.state));
-  const known = left.filter((job) => job.seconds !== null);
-  const seconds = known.reduce((total, job) => total + job.seconds, 0) * left.length / known.length;
-  const parts = ['done', 'running', 'waiting', 'paused'].filter(countOf).map((state) => `${countOf(state)} ${state}`);
-  $('queue-failed').textContent = countOf('failed') ? `${countOf('failed')} failed` : '';
+function showCounts(counts, seconds, shown) {
+  const parts = ['done', 'running', 'waiting', 'paused'].filter((state) => counts[state]).map((state) => `${counts[state]} ${state}`);
+  const unshown = Object.values(counts).reduce((total, number) => total + number) - shown;
+  $('queue-failed').textContent = counts.failed ? `${counts.failed} failed` : '';
   $('queue-count').textContent = parts.join(', ');
-  $('queue-left').textContent = known.length ? `About ${duration(seconds)} left` : '';
+  $('queue-left').textContent = seconds === null ? '' : `About ${duration(seconds)} left`;
+  Object.assign($('queue-more'), { hidden: !unshown, textContent: `and ${count(unshown, 'more job')}` });
 }
 
 function fill(row, job) {
   const part = (selector) => row.querySelector(selector), open = OPEN.includes(job.state);
   const set = (node, text) => { if (node.textContent !== text) node.textContent = text; };  // keeps selected text selected
   row.dataset.state = job.state;
-  for (const name of ['state', 'name', 'detail']) set(part('.' + name), job[name]);
+  for (const name of ['state', 'name', 'folder', 'detail']) set(part('.' + name), job[name]);
   set(part('.log'), [job.place, ...job.lines].join('\n'));
   const bar = part('progress');
   bar.hidden = !open || (job.state === 'waiting' && !job.share);
@@ -75,7 +76,7 @@ function fill(row, job) {
 
 async function actOnAll(route) {
   say('queue-error');
-  try { show((await api(route, {})).jobs); } catch (error) { say('queue-error', error.message); }
+  try { show(await api(route, {})); } catch (error) { say('queue-error', error.message); }
 }
 
 $('cancel-waiting').onclick = () => {
@@ -93,6 +94,6 @@ async function act(job, button, log) {
   say('queue-error');
   try {
     if (action === 'compare') await compare(job.id);
-    else show((await api(`queue/${job.id}/${action}`, {})).jobs);
+    else show(await api(`queue/${job.id}/${action}`, {}));
   } catch (error) { say('queue-error', error.message); }
 }

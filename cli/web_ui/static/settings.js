@@ -118,16 +118,18 @@ function nameAutomatic(name, value, label, choice) {
 /**
  * values: the user's, for the current file.
  * plan: what the server says of that file and those settings, {is_image, restoration, crf, disabled, refused}, or null.
+ * isOutdated: the settings have changed since.
  */
-export function show(values, plan) {
+export function show(values, plan, isOutdated = false) {
   given = values;
   showValues(plan);
   const reasons = { ...!plan?.refused && plan?.disabled };  // after a refusal, any control may be the one to correct
   const found = { ...plan?.restoration, crf: plan?.crf ?? undefined };
   for (const control of Object.values(controls)) {
     control.row.hidden = control.media === (plan?.is_image ? 'video' : 'image');
-    control.showAutomatic?.(found[control.name]);
+    control.showAutomatic?.(found[control.name], isOutdated || Boolean(plan?.refused));
     control.row.classList.toggle('automatic', resolved.origins[control.name] === 'automatic' && !(control.name in given));
+    control.row.classList.toggle('earlier-result', resolved.origins[control.name] === 'earlier' && !(control.name in given));
     for (const part of control.parts) part.disabled = control.name in reasons;
     if (control.name === 'strength' && plan?.max_strength) control.setMaximum(plan.max_strength);
     control.reason.textContent = reasons[control.name] ?? '';

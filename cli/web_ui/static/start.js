@@ -1,11 +1,12 @@
 // The start button, with what it will make, and the question about earlier results.
-import { $, api, count, duration, element, say, size } from './common.js';
+import { $, api, client, count, duration, element, listSome, say, size } from './common.js';
 import * as fileList from './files.js';
 import * as queue from './queue.js';
 
-const MOST_CONFLICTS = 50;
 let queueing = false;
 let shown = { files: [], refused: false };
+
+export const isQueueing = () => queueing;
 
 /** Return the files that the button queues: all but those that need no work, such as 4K videos. */
 const listQueued = (files) => files.filter((file) => fileList.getFindings(file)?.state !== 'skipped');
@@ -15,7 +16,7 @@ const hasFailed = (file) => fileList.getFindings(file)?.state === 'failed';
 /** Return whether the queue has a file with its present settings; it then shows the time left. */
 const isInQueue = (file) => queue.isUnfinished(fileList.getFindings(file)?.key);
 
-/** Return the count, time and size of one kind of file. Photographs that were not looked at count as the others do. */
+/** Return the count, time and size of one kind of file. Files that were not looked at count as the others do. */
 function sumKind(files, kind) {
   const all = files.filter((file) => (file.kind === 'photo') === (kind === 'photo'));
   const known = all.map(fileList.getFindings).filter(Boolean);
@@ -24,6 +25,8 @@ function sumKind(files, kind) {
   const sum = (name) => factor * made.reduce((total, found) => total + found[name], 0);
   return { count: all.length - known.length + made.length, seconds: sum('seconds'), bytes: sum('bytes') };
 }
+
+const averageSeconds = (sum) => (sum.count ? sum.seconds / sum.count : 0);
 
 /** Return the sentences beside the button, the number of results, and whether the disk is too small. */
 function describeTotal(files) {
@@ -80,18 +83,18 @@ export function showDestination(files, output, home) {
 /** Return what the user wants done with earlier results, or '' to cancel. */
 function ask(conflicts) {
   const dialog = $('earlier');
-  const more = conflicts.length > MOST_CONFLICTS ? [`and ${conflicts.length - MOST_CONFLICTS} more`] : [];
   $('earlier-title').textContent = conflicts.length > 1 ? `${conflicts.length} results exist already` : 'The result exists already';
-  $('earlier-list').replaceChildren(...[...conflicts.slice(0, MOST_CONFLICTS), ...more].map((line) => element('li', line)));
+  $('earlier-list').replaceChildren(...listSome(conflicts).map((line) => element('li', line)));
   dialog.returnValue = '';
   dialog.showModal();
   return new Promise((resolve) => { dialog.onclose = () => resolve(dialog.returnValue); });
 }
 
-/** Queue the files with the settings that they have now. render: called when the button changes. */
-export async function restore(files, requestOf, render) {
+/** Queue the files with the settings that they have now. skipped: for the report. render: called when the button changes. */
+export async function restore(files, skipped, requestOf, render) {
   const photos = sumKind(files, 'photo');
-  const guessSeconds = (file) => (file.kind === 'photo' && photos.count ? photos.seconds / photos.count : 0);
+  const videos = sumKind(files, 'video');
+  const guessSeconds = (file) => averageSeconds(file.kind === 'photo' ? photos : videos);
   const requests = listQueued(files).map((file) => (
     { ...requestOf(file), seconds: fileList.getFindings(file)?.seconds ?? guessSeconds(file), failed: hasFailed(file) }));
   say('start-error');
@@ -99,13 +102,13 @@ export async function restore(files, requestOf, render) {
   render();
   let errors = [];
   try {
-    let answer = await api('restore', { files: requests, earlier: 'ask' });
+    let answer = await api('restore', { files: requests, skipped, client, earlier: 'ask' });
     const earlier = answer.conflicts && await ask(answer.conflicts);
-    if (earlier) answer = await api('restore', { files: requests, earlier });
-    queue.show(answer.jobs);
+    if (earlier) answer = await api('restore', { files: requests, skipped, client, earlier });
+    queue.show(answer);
     ({ errors } = answer);
   } catch (error) { errors = [error.message]; }
   queueing = false;
   render();
-  say('start-error', errors.join('\n'));
+  say('start-error', listSome(errors).join('\n'));
 }

@@ -3,10 +3,14 @@ import { $, element } from './common.js';
 import * as settings from './settings.js';
 
 let applyHint = () => {};
+let remove = () => {};
 let shownHints = '';
 
 /** callback: called with the name and the value of a control when the user accepts a hint. */
 export function onHint(callback) { applyHint = callback; }
+
+/** callback: called with the name of a control whose value from an earlier result the user does not want. */
+export function onRemove(callback) { remove = callback; }
 
 /**
  * plan: the server's answer for the current file, or null.
@@ -34,17 +38,23 @@ export function show(plan, planning) {
   });
 }
 
-/** hints: what may help the current file, each {text, action, control, value}. */
-export function showHints(hints) {
-  const key = JSON.stringify(hints);
+/** List what comes from an earlier result, and the hints of the plan, each {text, action, control, value}. */
+export function showHints(plan) {
+  const { inherited = [], hints = [] } = plan ?? {};
+  const key = JSON.stringify([inherited, hints]);
   if (key === shownHints) return;  // keeps the keyboard focus
   shownHints = key;
-  $('hints').replaceChildren(...hints.map((hint) => {
-    const row = element('li', hint.text);
-    const button = row.appendChild(element('button', hint.action));
-    button.onclick = () => applyHint(hint.control, hint.value);
-    return row;
-  }));
+  const labelOf = (name) => settings.controls[name].label;
+  $('hints').replaceChildren(
+    ...inherited.map((name) => createHint(`${labelOf(name)} comes from the earlier result.`, 'Remove', () => remove(name))),
+    ...hints.map((hint) => createHint(hint.text, hint.action, () => applyHint(hint.control, hint.value))),
+  );
+}
+
+function createHint(text, action, onclick) {
+  const row = element('li', text);
+  row.append(Object.assign(element('button', action), { onclick }));
+  return row;
 }
 
 $('bars').lastElementChild.onclick = () => applyHint('crop', 'auto');

@@ -14,10 +14,10 @@ export const pictureOf = (source, at) => `picture?path=${encoded(source)}&at=${a
 /** Show the selection of a file, {source, start, end, trim}, which is changed in place. track: null hides the timeline. */
 export function show(shown, track) {
   $('timeline').hidden = !track;
+  $('trim').checked = Boolean(shown?.trim);
   if (!track || shown === file) return;
   file = shown;
   duration = $('start').max = $('end').max = track.duration;
-  $('trim').checked = Boolean(file.trim);
   select(file.start ?? track.start, file.end ?? track.end);
   loadThumbnails(file);
 }

@@ -1,17 +1,25 @@
 // The open files and the values that the user has set. A tab keeps them over a reload; the server keeps the shared ones for good.
 import { api } from './common.js';
 import * as settings from './settings.js';
+import { load, loadList, store, storeList } from './storage.js';
 
 const OF_ONE_SOURCE = ['crop', 'options.aspect'];  // they would spoil the files of another day
 const NOT_IN_PRESETS = ['container', 'image_format'];
-const saved = JSON.parse(sessionStorage.getItem('files') ?? '{}');
+const LISTED = ['source', 'label', 'kind'];
+const SKIPPED = ['source', 'reason'];
+const saved = load('files') ?? {};
+const changed = new Map(saved.files?.map((file) => [file.source, file]));
 
 /**
- * Each {source, label, kind, name, start, end, trim, preview, settings, exceptions}.
+ * Each {source, label, kind, name, start, end, trim, preview, settings, exceptions, inherits}.
  * settings: its own, in place of the shared ones. exceptions: accepted hints and a drawn crop, on top of either.
+ * inherits: the controls that an earlier result may still set; undefined is all.
  */
-export const files = saved.files ?? [];
-export const savedFile = files[saved.current];
+export const files = loadList('list', LISTED)?.map((file) => changed.get(file.source) ?? file) ?? [...changed.values()];
+export const savedFile = changed.get(saved.files?.[saved.current]?.source);
+/** The files of the opened folders that cannot be restored, each {source, reason}. */
+export let skipped = loadList('skipped', SKIPPED) ?? [];
+const visited = new Set(changed.values());  // only these can have more than LISTED
 let shared = saved.settings;
 let output = saved.output;
 
@@ -25,7 +33,31 @@ export function start(setup) {
 }
 
 export function save(current) {
-  sessionStorage.setItem('files', JSON.stringify({ files, current: files.indexOf(current), settings: shared, output }));
+  if (current) visited.add(current);
+  const kept = files.filter((file) => visited.has(file));
+  store('files', { files: kept, current: kept.indexOf(current), settings: shared, output });
+}
+
+/** Add the files that are not open yet. opened: the server's answer. */
+export function add(opened) {
+  const known = new Set(files.map((file) => file.source));
+  for (const [index, file] of opened.files.entries()) {
+    if (!known.has(file.source)) files.push({ ...file, kind: opened.kinds[index] });
+  }
+  skipped = [...new Map([...skipped, ...opened.skipped].map((file) => [file.source, file])).values()];
+  saveLists();
+}
+
+/** Close one file, or all. */
+export function close(file) {
+  if (file) files.splice(files.indexOf(file), 1); else files.length = 0;
+  if (!files.length) skipped = [];
+  saveLists();
+}
+
+function saveLists() {
+  storeList('list', files, LISTED);
+  storeList('skipped', skipped, SKIPPED);
 }
 
 export const getOutput = () => output;
@@ -77,9 +109,9 @@ export function adoptPreset(file, preset) {
   else setBase(file, { ...pick(getBase(file), (name) => NOT_IN_PRESETS.includes(name)), preset });
 }
 
-/** Leave everything to the plan. */
+/** Leave everything to the plan, and nothing to an earlier result. */
 export function reset(file) {
-  if (file) file.exceptions = undefined;
+  if (file) Object.assign(file, { exceptions: undefined, name: undefined, trim: false, inherits: [] });
   setBase(file, {});
 }
 

@@ -138,10 +138,15 @@ def try_encoder(plan: EncoderPlan, container_format: str, encoding: Encoding | N
                 f"{plan.codec} does not open here for {plan.pix_fmt} at {plan.width} x {plan.height} in "
                 f"{container_format} ({words_of(error)}); check the GPU's driver, or use --codec hardware or x264"
             ) from error
-        options = ", ".join(f"{name} {value}" for name, value in plan.options)
+        if "format does not support" in str(error):
+            raise OutputError(
+                f"{plan.codec} cannot be written to {container_format}; try another --codec, or write to .mkv"
+            ) from error
+        given = {"preset": encoding.preset, **encoding.options} if encoding else {}
+        settings = ", ".join([plan.pix_fmt, *(f"{name} {value}" for name, value in given.items() if value is not None)])
         raise OutputError(
-            f"{plan.codec} with {plan.pix_fmt} at {plan.width} x {plan.height} ({options or 'no options'}) cannot be "
-            f"written to {container_format} ({words_of(error)}); try another --codec, --pix-fmt or --preset, or .mkv"
+            f"{plan.codec} with {settings} at {plan.width} x {plan.height} cannot be written to {container_format} "
+            f"({words_of(error)}); try another --codec, --pix-fmt or --preset, or write to .mkv"
         ) from error
     for name, value in unused.items():
         flag = {"crf": "--crf", "preset": "--preset"}.get(name) if encoding and name not in encoding.options else None

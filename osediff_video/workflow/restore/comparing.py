@@ -18,17 +18,18 @@ BLEND = ("temporal", "temporal_strength")
 
 
 class Comparison:
-    """Compare records with what the user gave."""
+    """Compare records with what the user gave. keeps_corrections: as in `Restorer`."""
 
-    def __init__(self, asked: Settings) -> None:
+    def __init__(self, asked: Settings, keeps_corrections: bool = True) -> None:
         self.asked = asked
+        self.keeps_corrections = keeps_corrections
         self.fingerprints: dict[tuple[bool, str], set[str]] = {}
 
     def has_settings(self, record: Restored, is_photo: bool) -> bool:
         """Return whether a result has the asked settings, apart from hints that it followed and they leave open."""
         key = is_photo, repr(record.corrections)
         if key not in self.fingerprints:
-            hinted = [asked.complete(select_corrections(record)) for asked in list_stored_forms(self.asked)]
+            hinted = [asked.complete(self._select_corrections(record)) for asked in list_stored_forms(self.asked)]
             named = (replace(settings, model=name) for settings in hinted for name in self._model_names)
             self.fingerprints[key] = {settings.compute_fingerprint(is_photo) for settings in named}
         return record.fingerprint in self.fingerprints[key]
@@ -56,7 +57,10 @@ class Comparison:
 
     def add_corrections(self, record: Restored) -> Settings:
         """Return what is asked, with the suggestions that a result has followed and that it leaves open."""
-        return self.asked.complete(select_corrections(record))
+        return self.asked.complete(self._select_corrections(record))
+
+    def _select_corrections(self, record: Restored) -> dict[str, Any]:
+        return {name: value for name, value in record.corrections.items() if name in SPECS and self.keeps_corrections}
 
     @cached_property
     def _model_names(self) -> set[str]:
@@ -66,10 +70,6 @@ class Comparison:
         if models & automatic and BEST_FIRST[0] not in installed():
             models = automatic
         return {self.asked.model_name, *models, *(tier for tier in TIERS if resolve_tier(tier) in models)}
-
-
-def select_corrections(record: Restored) -> dict[str, Any]:
-    return {name: value for name, value in record.corrections.items() if name in SPECS}
 
 
 def list_stored_forms(asked: Settings) -> Iterator[Settings]:

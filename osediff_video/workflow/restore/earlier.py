@@ -38,10 +38,10 @@ class RestoreTask(Task):
 class FolderRecords(Records):
     """Keep the records of `restore` in its output folder. asked: what the user gave. accepts_mp4: as in `Matcher`."""
 
-    def __init__(self, output: Path, asked: Settings, accepts_mp4: bool) -> None:
+    def __init__(self, output: Path, asked: Settings, accepts_mp4: bool, keeps_corrections: bool = True) -> None:
         self.output = output
         self.asked = asked
-        self.comparison = Comparison(asked)
+        self.comparison = Comparison(asked, keeps_corrections)
         self.matcher = Matcher(output, self._has_settings, accepts_mp4)
 
     def find(self, task: Task, load: Callable[[], Upscaler]) -> Earlier | None:  # noqa: ARG002 - as in Records

@@ -4,6 +4,7 @@ import os
 import re
 from collections.abc import Iterator, Sequence
 from html import escape
+from itertools import filterfalse
 from pathlib import Path
 from urllib.parse import quote
 
@@ -13,7 +14,7 @@ from image_core.storage.files import replacing
 from osediff_video.files.privacy import find_guards
 from osediff_video.job.result_record import Restored, ResultRecord
 from osediff_video.job.result_store import REPORT_FOLDER, locate_part
-from osediff_video.options.control_wording import name_controls
+from osediff_video.options.control_wording import UNUSED_CRF, name_controls
 from osediff_video.options.model_labels import label_model
 from osediff_video.options.quoting import join_arguments
 from osediff_video.sources.folder import natural_order
@@ -145,7 +146,7 @@ def format_record(output: Path, record: ResultRecord) -> Iterator[str]:
         yield f'<p class="suggestion">{escape(reason)}. Try {escape(name_controls(option))}.</p>\n'
         yield format_command([*command, *option.split()])
     yield format_softer(restored, command)
-    for note in restored.notes:
+    for note in filterfalse(UNUSED_CRF.match, restored.notes):
         yield f'<p class="note">{escape(name_controls(note))}</p>\n'
     yield "</article>\n"
 

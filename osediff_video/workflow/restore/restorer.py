@@ -45,6 +45,7 @@ class Restorer:
         on_done, listener, format: as in `restore`.
     models: shared with other restorers, in place of device, precision and engine.
     keeps_private: as in `Task`.
+    keeps_corrections: the suggestions that an earlier result has followed count as given, unless they are overridden.
     """
 
     @check_arguments
@@ -68,6 +69,7 @@ class Restorer:
         listener: Listener | None = None,
         keeps_private: bool = False,
         format: str | None = None,
+        keeps_corrections: bool = True,
     ) -> None:
         self.container = None if format is None else parse_container(format)
         self.output = make_absolute(output)
@@ -77,7 +79,7 @@ class Restorer:
         self.overwrite = overwrite
         self.restart = restart
         self.keeps_private = keeps_private
-        self.records = FolderRecords(self.output, self.asked, accepts_mp4=format is None)
+        self.records = FolderRecords(self.output, self.asked, format is None, keeps_corrections)
         self.callbacks = Callbacks(listener or Listener(), report)
         self.runner = Runner(
             models or ModelCache(device, precision, engine),

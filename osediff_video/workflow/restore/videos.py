@@ -14,7 +14,7 @@ from osediff_video.job.other_container import read_unfinished
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.fields import Fields
 from osediff_video.media.yuv import sampling_of
-from osediff_video.options.parsing import AUTO_ASPECT, AUTO_SHIFT, MOST_AUTO_SCALE, parse_size, standard_size
+from osediff_video.options.parsing import AUTO_ASPECT, AUTO_SHIFT, AUTO_SIZE, MOST_AUTO_SCALE, parse_size, standard_size
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.output_format import square_size
 from osediff_video.planning.plan import VideoPlan
@@ -60,6 +60,8 @@ def choose_for_video(source: Path, target: Path, asked: Settings, restart: bool 
     verdict, fields, looks = inspect_pictures(stored, stamp_of([source]))
     opened, notes = open_source(source, video, fields, None if samples_size else detected)
     is_interlaced = getattr(opened, "deinterlace", None) is not None
+    if begun and begun.manifest.settings["size"] == AUTO_SIZE == video.effective_size:  # a preset's, up to 0.12.0
+        settings = replace(settings, values={**settings.values, "size": AUTO_SIZE})
     settings = choose_size(opened.info, settings)
     if video.size not in (None, settings.video.size):
         notes.append(f"--size {video.size} is not used, since videos are never made smaller")
@@ -178,8 +180,8 @@ def keep_chroma(info: VideoInfo) -> dict[str, Any]:
 
 def choose_size(info: VideoInfo, settings: Settings) -> Settings:
     """Return the settings with a size: 1080p, less for tiny sources, and never less than the source's."""
-    size = settings.video.effective_size
-    if size is None and settings.names("scale"):
+    size = settings.video.size
+    if settings.video.effective_size is None and settings.names("scale"):
         return settings
     shape = info.height, info.width, info.sample_aspect_ratio
     if size is None:

@@ -76,7 +76,7 @@ def test_writing_frames_has_its_own_time_left():
 def test_a_paused_job_of_the_web_ui_keeps_its_bar_and_counts_the_rest(tmp_path):
     pytest.importorskip("starlette")
     from cli.web_ui.entries import Entry, read_entry, write_entry
-    from cli.web_ui.facts import compute_share, detail_of, estimate_rest
+    from cli.web_ui.queue_facts import compute_share, detail_of, estimate_rest
     from cli.web_ui.request import Request
 
     write_entry(tmp_path / "1.json", Entry(1, Request("in.mkv", "out", seconds=80.0), (0, 0), total=100))
