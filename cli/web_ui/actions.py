@@ -38,6 +38,7 @@ from osediff_video import (
     probe,
 )
 from osediff_video.files.target import shorten_name
+from osediff_video.job.companions.finding import find_companions
 from osediff_video.options.quoting import join_arguments
 
 STATIC = Path(__file__).parent / "static"
@@ -178,6 +179,7 @@ class Actions:
         facts |= geometry_of(looked.plan, self.folders.uploads) if isinstance(looked.plan, VideoPlan) else {}
         settings = {"restoration": self.restoration(looked), "model": looked.model.name, "disabled": looked.disabled}
         facts |= {"max_strength": looked.model.max_strength}
+        facts["companions"] = [path.name for path in find_companions(source, looked.task.target)]
         return facts | settings | {"command": join_arguments(command)}
 
     def restoration(self, looked: Looked) -> dict[str, float]:

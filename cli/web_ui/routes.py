@@ -27,9 +27,10 @@ from cli.web_ui.models import Models, list_prefilter_files
 from cli.web_ui.planning import Planner
 from cli.web_ui.queue_facts import count_jobs
 from cli.web_ui.restoring import Start
-from cli.web_ui.views import Views, picture_of, read_poster
+from cli.web_ui.views import Views, list_companions, picture_of, read_poster
 from cli.web_ui.waits import Waits
 from osediff_video import OseDiffError
+from osediff_video.job.companions.finding import SUBTITLE_FOLDERS
 
 NO_REPORT = "There is nothing to show: the results in this output folder were moved or deleted."
 OF_LIVE_FRAME = {"keep_rotation": False, "strict": False}  # it is shown upright, and is not encoded
@@ -78,11 +79,15 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
 
     def setup(_: Request) -> Response:
         remembered = actions.queue.memory.recall_settings()
-        return answer(setup_facts(actions.folders, uploads.LARGEST_BYTES) | {"remembered": remembered})
+        companions = {"companion_suffixes": uploads.COMPANIONS, "subtitle_folders": SUBTITLE_FOLDERS}
+        return answer(setup_facts(actions.folders, uploads.LARGEST_BYTES) | companions | {"remembered": remembered})
 
     async def upload(request: Request) -> Response:
+        query = request.query_params
+        modified_ms = int(query["modified"]) if "modified" in query else None
+        folder = actions.folders.uploads
         try:
-            path = await uploads.receive(actions.folders.uploads, request.query_params["name"], request.stream())
+            path = await uploads.receive(folder, query["name"], request.stream(), modified_ms, query.get("beside", ""))
         except ClientDisconnect:
             return Response(status_code=400)
         return answer({"source": str(path)})
@@ -99,6 +104,7 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         post("remember", lambda body: actions.remember(body["settings"], body["output"])),
         Route("/api/status", status),
         Route("/api/upload", upload, methods=["POST"]),
+        post("upload/orphans", lambda body: {"names": uploads.list_orphans(actions.folders.uploads, body["paths"])}),
         Route("/api/models", lambda request: answer(models.listed(find_gpu="gpu" in request.query_params))),
         Route("/api/models/activities", lambda _: answer(models.activities())),
         post("models/pull", lambda body: models.pull(body["name"], bool(body.get("wait", True)))),
@@ -198,6 +204,11 @@ def file_routes(actions: Actions, views: Views) -> list[BaseRoute]:
         path = Path(find_finished(actions, request.path_params).request.target)
         return send(path, path.name if "download" in request.query_params else None)
 
+    def companion(request: Request) -> Response:
+        target = Path(find_finished(actions, request.path_params).request.target)
+        name = read_query(request).get("name", "")
+        return send(target.with_name(name), name) if name in list_companions(target) else Response(status_code=404)
+
     def source(request: Request) -> Response:
         return send(actions.folders.readable(find_finished(actions, request.path_params).request.source))
 
@@ -213,6 +224,7 @@ def file_routes(actions: Actions, views: Views) -> list[BaseRoute]:
         Route("/picture", picture),
         Route("/video", video),
         Route("/result/{job}", result),
+        Route("/result/{job}/companion", companion),
         Route("/source/{job}", source),
         Mount("/view", StaticFiles(directory=views.folder)),
         Mount("/static", StaticFiles(directory=STATIC)),

@@ -37,6 +37,7 @@ from osediff_video import (
     read_frame,
     still,
 )
+from osediff_video.job.result_store import find_record
 from osediff_video.options.model_labels import label_model
 
 MOST_VIEWS = 12
@@ -198,6 +199,9 @@ class Views:
             "name": target.name,
             "summary": entry.summary,
             "download": f"{result}?download",
+            "companions": [
+                (name, f"{result}/companion?name={quote(os.fsencode(name))}") for name in list_companions(target)
+            ],
             "after": address_picture(target) if target.suffix == ".tif" else result,  # which browsers do not read
             "video": not request.is_image,
             "offset": offset,
@@ -233,6 +237,12 @@ class Views:
 def address(path: Path) -> str:
     """Return the address of a file of a view."""
     return f"view/{path.parent.name}/{path.name}"
+
+
+def list_companions(result: Path) -> list[str]:
+    """Return the names of the files that were written beside a result, and are still there."""
+    record = find_record(result)
+    return [name for name in record.companions if result.with_name(name).is_file()] if record else []
 
 
 def address_picture(path: Path) -> str:

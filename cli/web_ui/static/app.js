@@ -1,5 +1,5 @@
 // The open files and what the buttons do with them. The server owns the queue.
-import { $, api, client, clock, count, duration, listSome, say, showElapsed, size } from './common.js';
+import { $, api, client, clock, count, duration, element, listSome, say, showElapsed, size } from './common.js';
 import * as crop from './crop.js';
 import * as fileList from './files.js';
 import * as folders from './folders.js';
@@ -239,6 +239,7 @@ function showResult(shown) {
   $('result-summary').textContent = shown.summary;
   $('result-download').href = shown.download;
   $('result-download').download = shown.name;
+  $('result-companions').replaceChildren(...(shown.companions ?? []).map(([name, href]) => Object.assign(element('a', name), { href, download: name })));
   $('excerpt').hidden = !shown.excerpt;
   render();
   $('result').scrollIntoView({ block: 'start' });
@@ -335,6 +336,8 @@ uploads.start(setup, {
   began: () => { say('notice'); first = true; },
   added: (path) => open(path, first || !file).then(() => { first = false; }, (error) => complain(error.message)),
   failed: complain,
+  listOpen: () => (file ? [file, ...files.toReversed()] : []),
+  joined: () => inspect(false),
 });
 summary.onHint((name, value) => {
   if (!name) {  // the hint of an image sequence

@@ -28,6 +28,8 @@ export function show(plan, planning) {
   if (!plan) return;
   $('source-format').textContent = plan.source_format;
   $('output-format').textContent = planning ? 'Calculating…' : plan.output_format;
+  $('companions').textContent = $('companions').title = plan.companions.join(', ');
+  $('companions').hidden = $('companions').previousElementSibling.hidden = !plan.companions.length;
   $('streams').replaceChildren(...plan.streams.flatMap(([name, text]) => [element('dt', name), element('dd', text)]));
   $('command').value = plan.command;
   $('suggestion').firstElementChild.textContent = plan.suggestion?.text ?? '';

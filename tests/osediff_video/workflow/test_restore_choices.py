@@ -132,6 +132,20 @@ def test_work_of_the_earlier_archive_preset_still_counts(tmp_path, monkeypatch, 
     assert not set(frames) & set(range(1, 100))
 
 
+def test_a_job_that_a_preset_gave_the_automatic_size_goes_on_with_it(tmp_path):
+    source = write_video(tmp_path / "a.mp4", [512 * n for n in range(230)], size=(16, 24))
+
+    def stop(_, progress):
+        if progress.frames > 150:
+            raise KeyboardInterrupt
+
+    assert plan(source, tmp_path, preset="web").settings["size"] != "auto"
+    with suppress(KeyboardInterrupt):
+        restore(source, tmp_path / "out", preset="web", model="none", settings={"size": "auto"}, progress=stop)
+    item = plan(source, tmp_path, preset="web")
+    assert (item.state, item.settings["size"]) == ("planned", "auto")
+
+
 def test_what_an_own_preset_omits_stays_automatic_unless_it_has_a_base(tmp_path):
     source = write_video(tmp_path / "a.mp4", [0, 512])
     file = tmp_path / "mine.toml"
