@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from osediff_video.options.quoting import join_arguments
 from osediff_video.workflow.restore import redo
 from osediff_video.workflow.restore.matching import find_root
+from osediff_video.workflow.restore.suggestions import list_downloads
 
 if TYPE_CHECKING:
     from osediff_video import RestoreItem
@@ -34,6 +35,7 @@ def format_hints(items: Sequence["RestoreItem"]) -> Iterator[str]:
         if hint.reason != reason:
             reason = hint.reason
             yield f"{reason[0].upper()}{reason[1:]}; try:"
+            yield from (f"    {join_arguments(words)}" for words in list_downloads(hint.option))
         for first in range(0, len(groups[hint]), MOST_SOURCES):
             command = merge_commands(groups[hint][first : first + MOST_SOURCES])
             yield f"    {join_arguments([*command, *hint.option.split()])}"

@@ -56,7 +56,7 @@ class EarlierResults:
         assert item.target is not None
         restorer = self.open_restorer(request)
         completed = restorer.records.add_corrections(Task(item.source, item.target, request.is_image))
-        return {name: value for name, value in completed.values.items() if name not in restorer.asked.values}
+        return {name: value for name, value in completed.chosen.items() if name not in restorer.asked.chosen}
 
     def _list_candidates(self, request: Request) -> Iterator[Request]:
         """Yield the request as it was in other places. Only the personal web UI looks there."""

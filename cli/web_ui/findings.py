@@ -8,6 +8,7 @@ from cli.web_ui.form import control_name, form, offered_options
 from cli.web_ui.presets import settings_of
 from cli.web_ui.request import NO_PRESET, Request
 from osediff_video import MADE_EARLIER, Preset, RestoreItem, read_preset
+from osediff_video.workflow.restore.settings import MODEL, MODEL_FLAG
 
 
 def name_earlier(checked: RestoreItem) -> str:
@@ -61,10 +62,13 @@ def list_controls(item: RestoreItem) -> dict[str, Any]:
 def describe_hint(words: str, reason: str) -> dict[str, Any]:
     """Return a suggestion with the control and the value that follow it. words: a flag, perhaps with a value."""
     flag, _, value = words.partition(" ")
+    text = f"{reason[0].upper()}{reason[1:]}."
+    if flag == MODEL_FLAG:
+        return {"text": text, "action": f"Use {value}", "control": control_name(MODEL), "value": value}
     spec = next(spec for spec in offered_options().values() if spec.flag == flag)
     control = form()[control_name(spec.name)]
     return {
-        "text": f"{reason[0].upper()}{reason[1:]}.",
+        "text": text,
         "action": f"Use {value}" if value else control.label,
         "control": control.name,
         "value": value or spec.bare or True,

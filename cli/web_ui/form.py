@@ -60,7 +60,7 @@ def offered_options() -> dict[str, OptionSpec]:
 
 
 def control_name(option: str) -> str:
-    return OWN_CONTROLS.get(option, PREFIX + option)
+    return option if option == "model" else OWN_CONTROLS.get(option, PREFIX + option)
 
 
 @cache

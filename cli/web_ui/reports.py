@@ -18,7 +18,7 @@ from osediff_video.workflow.batch.restore_item import State
 from osediff_video.workflow.restore.records import find_in_output
 from osediff_video.workflow.restore.report import NAME as REPORT
 
-PARTS = (".css", ".js", ".jpg", ".png")
+PARTS = (".css", ".js", ".jpg", ".png", ".mp4")
 
 
 class Reports:

@@ -49,3 +49,12 @@ def test_the_wipe_is_aligned_and_the_zoom_shows_the_pixels_of_the_result(chromiu
     assert wipe.get_attribute("aria-valuenow") == "25"
     assert not failures
     page.close()
+
+
+def test_the_clip_plays_once_it_is_in_view(chromium, tmp_path):
+    restored = restore(write_video(tmp_path / "a.mkv", [0, 512, 1024]), model="none", settings={"scale": 1.0})
+    page = chromium.new_page()
+    page.goto(restored.page.as_uri())
+    page.locator("video").scroll_into_view_if_needed()
+    until(page, "document.querySelector('video').currentTime > 0")
+    page.close()

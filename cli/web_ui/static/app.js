@@ -346,7 +346,8 @@ summary.onHint((name, value) => {
     open(source, true, true).catch((error) => complain(error.message));
     return;
   }
-  settings.set(name, value, true);
+  if (name === 'model') models.useForFile(value);
+  else settings.set(name, value, true);
 });
 summary.onRemove((name) => {
   file.inherits = plan.inherited.filter((other) => other !== name);

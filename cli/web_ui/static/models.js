@@ -41,6 +41,13 @@ export function use(name) {
   settings.set('model', name);
 }
 
+/** Take a model for the current file alone, or show where to download it. */
+export function useForFile(name) {
+  const isInstalled = models.some((model) => model.name === name && model.state === 'installed');
+  if (isInstalled) settings.set('model', name, true);
+  else reveal(name);
+}
+
 /** Describe the chosen model below its field. ready: a file is open that can be previewed. planned: what runs for it. */
 export function showChosen(ready, planned) {
   canCompare = ready;

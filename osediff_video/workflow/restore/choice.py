@@ -8,7 +8,7 @@ from osediff_video.options.parsing import AUTO_SHIFT
 from osediff_video.options.specs import list_stage_options
 from osediff_video.workflow.batch.planning import Opened
 from osediff_video.workflow.batch.task import Outcome
-from osediff_video.workflow.restore.settings import SPECS, Settings
+from osediff_video.workflow.restore.settings import MODEL, MODEL_FLAG, SPECS, Settings
 
 
 @dataclass(frozen=True)
@@ -51,4 +51,6 @@ def format_size(size: tuple[int, int]) -> str:
 def drop_decided(suggestions: Iterable[tuple[str, str]], asked: Settings) -> tuple[tuple[str, str], ...]:
     """Return the suggestions about options that the user has not set."""
     decided = {spec.flag for name, spec in SPECS.items() if asked.names(name)}
+    if asked.names(MODEL):
+        decided.add(MODEL_FLAG)
     return tuple((words, reason) for words, reason in suggestions if words.split()[0] not in decided)

@@ -11,7 +11,7 @@ from osediff_video.migrations.preset_files import ADDED_IN_0_12_0
 from osediff_video.options.model_labels import label_model
 from osediff_video.options.quoting import hide_folders, join_arguments
 from osediff_video.workflow.restore.records import label_used_model
-from osediff_video.workflow.restore.settings import DEFAULT_MODEL, SPECS, Settings
+from osediff_video.workflow.restore.settings import DEFAULT_MODEL, MODEL, SPECS, Settings
 
 NO_SETTINGS = ("--device", "--precision", "--engine", "--allow-damaged", "--format")
 BLEND = ("temporal", "temporal_strength")
@@ -30,7 +30,8 @@ class Comparison:
         key = is_photo, repr(record.corrections)
         if key not in self.fingerprints:
             hinted = [asked.complete(self._select_corrections(record)) for asked in list_stored_forms(self.asked)]
-            named = (replace(settings, model=name) for settings in hinted for name in self._model_names)
+            models = self._model_names if hinted[0].model == self.asked.model else {hinted[0].model_name}
+            named = (replace(settings, model=name) for settings in hinted for name in models)
             self.fingerprints[key] = {settings.compute_fingerprint(is_photo) for settings in named}
         return record.fingerprint in self.fingerprints[key]
 
@@ -60,7 +61,8 @@ class Comparison:
         return self.asked.complete(self._select_corrections(record))
 
     def _select_corrections(self, record: Restored) -> dict[str, Any]:
-        return {name: value for name, value in record.corrections.items() if name in SPECS and self.keeps_corrections}
+        corrections = record.corrections if self.keeps_corrections else {}
+        return {name: value for name, value in corrections.items() if name in SPECS or name == MODEL}
 
     @cached_property
     def _model_names(self) -> set[str]:

@@ -26,7 +26,7 @@ from osediff_video.workflow.restore.hints import list_video_hints, select_follow
 from osediff_video.workflow.restore.matching import Match, Matcher
 from osediff_video.workflow.restore.records import get_restored, move_record, remove_pictures
 from osediff_video.workflow.restore.redo import list_options
-from osediff_video.workflow.restore.settings import SPECS, Settings, list_words
+from osediff_video.workflow.restore.settings import MODEL, SPECS, Settings, list_words
 from osediff_video.workflow.restore.videos import list_losses
 
 
@@ -78,7 +78,8 @@ class FolderRecords(Records):
         task = planned.task
         assert isinstance(task, RestoreTask)
         item = task.item
-        asked = self.asked.complete({name: item.settings[name] for name in item.followed if name in item.settings})
+        chosen = {**item.settings, MODEL: item.model}
+        asked = self.asked.complete({name: chosen[name] for name in item.followed if name in chosen})
         if task.is_image:
             suggestions = suggest_for_photo(item)
             hints = [hint for hint, _ in suggestions]

@@ -8,7 +8,7 @@ from image_core.models.catalogue import BEST, usable_names
 from osediff_video.options.parsing import parse_size
 from osediff_video.workflow.batch.planning import read_image_size
 from osediff_video.workflow.restore.choice import Choice
-from osediff_video.workflow.restore.settings import SPECS, Settings
+from osediff_video.workflow.restore.settings import MODEL, SPECS, Settings
 
 MOST_PIXELS = 3840 * 2160
 MOST_SCALE = 4
@@ -30,7 +30,7 @@ def choose_for_photo(source: Path, asked: Settings, uses_best: bool) -> Choice:
 
 def takes_best(asked: Settings) -> bool:
     """Return whether `best` is installed, and neither another model nor an option that it lacks was given."""
-    if asked.model or "model" in asked.preset.given:
+    if asked.names(MODEL):
         return False
     needs_diffusion = any(spec.diffusion and asked.names(name) for name, spec in SPECS.items())
     return not needs_diffusion and BEST in usable_names()

@@ -1,6 +1,7 @@
 """Store the pictures of the report: the same moment and the same part of a source and its result."""
 
 import math
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
@@ -8,6 +9,7 @@ import cv2
 import numpy as np
 from PIL import Image
 
+from image_core.errors import MediaError
 from image_core.images import ImageArray, scaled_size, to_eight_bit
 from image_core.storage.permissions import restrict
 from image_core.upscalers.lanczos import resize_lanczos
@@ -18,7 +20,8 @@ from osediff_video.options.video import VideoOptions
 from osediff_video.sources.open import open_source
 from osediff_video.workflow.batch.task import Task
 from osediff_video.workflow.inspect.probe import read_video_frame
-from osediff_video.workflow.restore.records import AFTER, BEFORE, FULL_AFTER, FULL_BEFORE
+from osediff_video.workflow.restore.clip import CLIP_S, encode_clip
+from osediff_video.workflow.restore.records import AFTER, BEFORE, CLIP, FULL_AFTER, FULL_BEFORE
 
 PREVIEW_SIZE = 1120, 840
 LARGEST_JPEG = 65500, 65500
@@ -26,10 +29,14 @@ BROWSER_IMAGES = (".jpg", ".jpeg", ".png", ".webp", ".avif")
 LEAD = Fraction(1, 10)  # of a frame, since containers round times
 TRACKED_SIDE_PX = 480
 LEAST_POINTS = 12
+PLAIN = VideoOptions(deinterlace="off")
 
 
 def write_pictures(output: Path, task: Task, duration_s: float) -> None:
-    """Store previews, and the full pictures for the zoom. duration_s: of the result. Raises OSError or OseDiffError."""
+    """Store previews, the full pictures for the zoom, and a video's clip.
+
+    duration_s: of the result. Raises OSError or OseDiffError.
+    """
     if task.is_image:
         result = read_image(task.target)
         before = display_photo(read_image(task.source))
@@ -46,6 +53,8 @@ def write_pictures(output: Path, task: Task, duration_s: float) -> None:
         restrict(path, find_guards(task.target, path))
         return path
 
+    if not task.is_image and (clip := build_clip(task, max(0, min(duration_s / 3, duration_s - CLIP_S)))):
+        create(CLIP).write_bytes(clip)
     write_jpeg(before, LARGEST_JPEG, create(FULL_BEFORE))
     if needs_copy:
         Image.fromarray(after).save(create(FULL_AFTER), compress_level=1)
@@ -68,21 +77,41 @@ def display_photo(file: ImageFile) -> ImageArray:
         return to_eight_bit(file.flattened)
 
 
-def read_frames(task: Task, about_s: float) -> tuple[ImageArray, ImageArray]:
-    """Return a frame of the source, cropped as the job did, and the frame that was made of it."""
+def find_moment(task: Task, about_s: float) -> tuple[Fraction, Fraction]:
+    """Return the time of a frame in the source, and of the frame that was made of it."""
     video = task.video
-    plain = VideoOptions(deinterlace="off")
-    rate = open_source(task.source, plain)[0].info.frame_rate
+    rate = open_source(task.source, PLAIN)[0].info.frame_rate
     skipped = math.ceil((video.start_s or 0) * rate)
     number = math.floor(about_s / video.slowdown * rate)  # a whole frame: the result may have one for each field
     source_s = max(Fraction(0), (skipped + number - LEAD) / rate)
     result_s = max(Fraction(0), (number - LEAD) / rate * Fraction(video.slowdown))
-    cropped = VideoOptions(crop=video.crop, aspect=video.aspect)
-    before = read_video_frame(task.source, source_s, cropped)
-    after = read_video_frame(task.target, result_s, plain)
-    if video.stabilize:
+    return source_s, result_s
+
+
+def select_framing(video: VideoOptions) -> VideoOptions:
+    """Return the options that show the same part of a source as its result does, unrepaired."""
+    return replace(PLAIN, crop=video.crop, aspect=video.aspect)
+
+
+def read_frames(task: Task, about_s: float) -> tuple[ImageArray, ImageArray]:
+    """Return a frame of the source, cropped as the job did, and the frame that was made of it."""
+    source_s, result_s = find_moment(task, about_s)
+    before = read_video_frame(task.source, source_s, select_framing(task.video))
+    after = read_video_frame(task.target, result_s, PLAIN)
+    if task.video.stabilize:
         before = follow_camera(before, after)
     return before, after
+
+
+def build_clip(task: Task, about_s: float) -> bytes:
+    """Return the source beside its result from a time on; nothing where one of them cannot be read that far."""
+    source_s, result_s = find_moment(task, about_s)
+    try:
+        before, _ = open_source(task.source, replace(select_framing(task.video), start_s=source_s))
+        after, _ = open_source(task.target, replace(PLAIN, start_s=result_s))
+        return encode_clip(before, after, task.video.slowdown)
+    except MediaError:
+        return b""
 
 
 def follow_camera(before: ImageArray, after: ImageArray) -> ImageArray:

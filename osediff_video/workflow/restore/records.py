@@ -15,7 +15,8 @@ BEFORE = "before.jpg"
 AFTER = "after.jpg"
 FULL_BEFORE = "before-full.jpg"
 FULL_AFTER = "after-full.png"  # only where a browser cannot show the result itself
-PICTURES = AFTER, BEFORE, FULL_BEFORE, FULL_AFTER
+CLIP = "clip.mp4"
+PICTURES = AFTER, BEFORE, FULL_BEFORE, FULL_AFTER, CLIP
 
 
 def get_restored(record: ResultRecord) -> Restored:

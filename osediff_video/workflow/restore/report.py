@@ -9,7 +9,7 @@ from pathlib import Path
 from urllib.parse import quote
 
 from image_core.errors import OutputError
-from image_core.models.catalogue import advise_best
+from image_core.models.catalogue import BEST, advise_best
 from image_core.storage.files import replacing
 from osediff_video.files.privacy import find_guards
 from osediff_video.job.result_record import Restored, ResultRecord
@@ -24,6 +24,7 @@ from osediff_video.workflow.restore.pictures import BROWSER_IMAGES
 from osediff_video.workflow.restore.records import (
     AFTER,
     BEFORE,
+    CLIP,
     FULL_AFTER,
     FULL_BEFORE,
     get_restored,
@@ -32,12 +33,15 @@ from osediff_video.workflow.restore.records import (
 )
 from osediff_video.workflow.restore.redo import ORIGINALS, OUTPUT, build_report_command, list_options
 from osediff_video.workflow.restore.settings import DEFAULT_MODEL, SPECS
+from osediff_video.workflow.restore.suggestions import list_downloads
 
 NAME = "restore-report.html"
 STATIC = Path(__file__).parent / "static"
 MOST_UNFOLDED = 8
 SOFTER_PHOTO = "--strength", "0.6"
 SOFTER_VIDEO = "--strength", "0.4"  # well below the least that auto chooses
+KEEP_TEXTURE = "--denoise", "0"
+ADD_GRAIN = "--grain", "1.5"
 HOW_TO_REDO = "<p>To follow a suggestion, open the file in the web UI and accept its hint, or run the command.</p>\n"
 
 
@@ -98,9 +102,10 @@ def format_advice(records: Sequence[Restored]) -> str:
     return advice + fold_for_terminal(f"In a terminal, {steps} --overwrite.")
 
 
-def format_command(words: Sequence[str]) -> str:
+def format_command(*commands: Sequence[str]) -> str:
     place = f"Run in this folder, with the folder of the originals in place of {ORIGINALS}"
-    return fold_for_terminal(f"{place}: <code>{escape(join_arguments(words))}</code>")
+    codes = (f"<code>{escape(join_arguments(words))}</code>" for words in commands)
+    return fold_for_terminal(f"{place}: {' and then '.join(codes)}")
 
 
 def fold_for_terminal(html: str) -> str:
@@ -140,12 +145,14 @@ def format_record(output: Path, record: ResultRecord) -> Iterator[str]:
     model = f" Model: {escape(label_used_model(restored))}." if restored.model else ""
     yield f"<p>{escape(restored.summary)}.{model}</p>\n"
     yield from format_pair(output, restored, record.result.size)
+    yield format_clip(output, restored)
     source_path = restored.source_path or (Path(restored.target).parent / record.source_name).as_posix()
     command = build_report_command(source_path, restored.target, restored.options or ())
     for option, reason in restored.suggestions:
         yield f'<p class="suggestion">{escape(reason)}. Try {escape(name_controls(option))}.</p>\n'
-        yield format_command([*command, *option.split()])
+        yield format_command(*list_downloads(option), [*command, *option.split()])
     yield format_softer(restored, command)
+    yield format_rougher(restored, command)
     for note in filterfalse(UNUSED_CRF.match, restored.notes):
         yield f'<p class="note">{escape(name_controls(note))}</p>\n'
     yield "</article>\n"
@@ -158,6 +165,31 @@ def format_softer(restored: Restored, command: Sequence[str]) -> str:
     softer = SOFTER_VIDEO if restored.duration_s else SOFTER_PHOTO
     advice = f"<p>Try {escape(name_controls(' '.join(softer)))}.</p>\n" + format_command([*command, *softer])
     return f'<details class="softer"><summary>Too sharp?</summary>{advice}</details>\n'
+
+
+def format_rougher(restored: Restored, command: Sequence[str]) -> str:
+    """Return how to make a result less smooth, folded; nothing if no model ran or those options were chosen."""
+    remedies = {}
+    if label_used_model(restored) in (label_model(DEFAULT_MODEL), label_model(BEST)):
+        remedies[KEEP_TEXTURE] = "to keep the texture and the grain of the source"
+    if restored.duration_s and restored.model_name not in ("", "none"):
+        remedies[ADD_GRAIN] = "to add fine grain"
+    advice = "".join(
+        f"<p>Try {escape(name_controls(' '.join(option)))} {purpose}.</p>\n" + format_command([*command, *option])
+        for option, purpose in remedies.items()
+        if option[0] not in command
+    )
+    return advice and f'<details class="softer"><summary>Too smooth?</summary>{advice}</details>\n'
+
+
+def format_clip(output: Path, record: Restored) -> str:
+    """Return the moving before and after; nothing for a photograph, or a result of an earlier release."""
+    path = locate_part(output, output / record.target, CLIP)
+    if not path.is_file():
+        return ""
+    video = f'<video src="{REPORT_FOLDER}/{path.name}" preload="none" controls muted loop playsinline></video>'
+    caption = "<figcaption><span>Before</span> <span>After</span></figcaption>"
+    return f'<figure class="clip">{video}{caption}</figure>\n'
 
 
 def format_pair(output: Path, record: Restored, size: int) -> Iterator[str]:

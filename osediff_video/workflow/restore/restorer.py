@@ -142,7 +142,7 @@ class Restorer:
             return item
         try:
             asked = self.records.add_corrections(checked.task)
-            followed = tuple(name for name in asked.values if name not in self.asked.values)
+            followed = tuple(name for name in asked.chosen if name not in self.asked.chosen)
             item = replace(item, followed=followed, redo=self._list_redo(item, checked.task.target, asked))
             if (choice := self._choose(checked.task, asked)) is None:
                 return replace(item, state="skipped", summary="already 4K; --scale 1 restores it at that size")

@@ -16,6 +16,8 @@ from osediff_video.planning.presets import Preset, read_preset
 
 SPECS = {spec.name: spec for spec in option_specs()}
 DEFAULT_MODEL = "auto-crisp"  # unlike auto, it never takes a diffusion model that may change a likeness
+MODEL = "model"  # its name among the options, although it has no spec
+MODEL_FLAG = "--model"
 NO_PRESET = Preset("")
 
 read_bundled_preset = cache(read_preset)
@@ -38,7 +40,12 @@ class Settings:
             replace(base, **self.select_values(base))
 
     def names(self, option: str) -> bool:
-        return option in self.values or option in self.preset.given
+        return option in self.chosen or option in self.preset.given
+
+    @cached_property
+    def chosen(self) -> dict[str, Any]:
+        """Return the values, with the model if there is one."""
+        return {**self.values, MODEL: self.model} if self.model else dict(self.values)
 
     @cached_property
     def unnamed(self) -> frozenset[str]:
@@ -51,9 +58,10 @@ class Settings:
         preset: a bundled one, for use unless another was chosen. A user's own file then overrides it, as options do.
         """
         values = {name: value for name, value in automatic.items() if not self.names(name)} | dict(self.values)
+        model = values.pop(MODEL, self.model)
         if preset is None or self.preset.video.from_preset:
-            return replace(self, values=values)
-        return Settings(read_bundled_preset(preset), self.model_name, self._list_preset_values() | values)
+            return replace(self, model=model, values=values)
+        return Settings(read_bundled_preset(preset), model or self.model_name, self._list_preset_values() | values)
 
     def _list_preset_values(self) -> dict[str, Any]:
         """Return what the preset sets and no option has displaced, as a size displaces a scale."""

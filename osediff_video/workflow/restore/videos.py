@@ -30,6 +30,7 @@ from osediff_video.workflow.inspect.look_advice import suggest_look_options
 from osediff_video.workflow.inspect.summary import fitting_preset
 from osediff_video.workflow.restore.choice import Choice
 from osediff_video.workflow.restore.settings import Settings
+from osediff_video.workflow.restore.suggestions import suggest_crop, suggest_interpolation, suggest_model
 
 UHD_SIDE_PX = 3840
 HD_SIDE_PX = 1280
@@ -74,7 +75,7 @@ def choose_for_video(source: Path, target: Path, asked: Settings, restart: bool 
     if resumed and (resumed.video, resumed.encoding) != (settings.video, settings.encoding):
         notes.append("it goes on with the repairs that it was started with; --restart chooses them anew")
         settings = resumed
-    suggestions = [*looks, *verdict.advise(settings.video).values()]
+    suggestions = [*looks, *verdict.advise(settings.video).values(), *suggest_interpolation(opened.info)]
 
     steps = ["deinterlace"] if is_interlaced else []
     if settings.video.aspect == AUTO_ASPECT and (usual := sd_aspects(stored)) and has_unknown_aspect(stored):
@@ -137,7 +138,8 @@ def inspect_pictures(
     samples = [] if is_animation(info.path) else sample_video(info)
     fields = Fields(Counter(sample.fields.kind for sample in samples if sample.fields))
     stills = [] if info.color.is_hdr else [to_eight_bit(sample.still.image) for sample in samples]
-    return judge_evidence(measure_samples(samples)), fields, tuple(suggest_look_options(stills))
+    looks = *suggest_look_options(stills), *suggest_crop(info, stills), *suggest_model(samples)
+    return judge_evidence(measure_samples(samples)), fields, looks
 
 
 def choose_container(source: Path, asked: Settings) -> str:

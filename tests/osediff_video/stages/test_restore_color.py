@@ -105,6 +105,16 @@ def test_a_real_print_keeps_its_brightness_and_the_detail_of_its_shadows(shared,
     assert result[shadows, 1].std() > faded[shadows, 1].std()
 
 
+def test_real_prints_get_the_suggestion_and_unfaded_photographs_none(shared):
+    def is_suggested(path):
+        return "--restore-color" in dict(suggest_look_options([read_image(path).image]))
+
+    names = "captain", "group", "night", "photo_b", "photo_c", "photo_e"
+    assert all(is_suggested(shared / f"data/faded/{name}.jpg") for name in names)
+    unfaded = *shared.glob("data/faded/*_graded.jpg"), *shared.glob("data/val/kodak24/*.png")
+    assert not any(map(is_suggested, unfaded))
+
+
 def test_half_the_strength_goes_half_the_way():
     assert np.abs(correct(FADED, 0.5) - (correct(FADED) / 2 + FADED / 2)).max() <= 1
 

@@ -203,3 +203,14 @@ const nearby = new IntersectionObserver((entries) => {
 }, { rootMargin: '100% 0px' });
 
 for (const pair of document.querySelectorAll('.pair:not(.apart)')) nearby.observe(pair.closest('article'));
+
+// Only the clips in view load and play, so that a long report stays light.
+const inView = new IntersectionObserver((entries) => {
+  for (const { target, isIntersecting } of entries) {
+    if (!isIntersecting) target.pause();
+    else if (matchMedia('(prefers-reduced-motion)').matches) target.preload = 'auto';
+    else target.play().catch(() => {});  // it was scrolled past, or the browser wants a click
+  }
+});
+
+for (const video of document.querySelectorAll('.clip video')) inView.observe(video);
