@@ -24,7 +24,7 @@ PHRASES = {
 """What is worded for a command, beyond the name of its flag."""
 
 IN_FILE_NAME = r"[^;:,()]*\w\.[A-Za-z]\w{1,3}\b"
-FLAG = re.compile(rf"(?<![^\s(`])--(no-)?([a-z][a-z-]*)(?![\w-]|{IN_FILE_NAME}|\.\w)(?: ([\w.:]*\w))?")
+FLAG = re.compile(rf"(?<![^\s(`])--(no-)?([a-z][a-z-]*)(?![\w-]|{IN_FILE_NAME}|\.\w)(?: ([\w.:+]*\w))?")
 ENCODERS = {
     "libx264": "H.264", "libx265": "HEVC", "libsvtav1": "AV1", "libvpx-vp9": "VP9", "prores_ks": "ProRes",
     "x264 and x265": "H.264 and HEVC",
