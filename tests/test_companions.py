@@ -126,6 +126,27 @@ def test_the_companions_of_the_source_are_never_touched(target, trimmed, whole):
 
 @integration
 @pytest.mark.usefixtures("film")
+@pytest.mark.parametrize("source", ["Film.mkv", "Other.mkv"])
+def test_an_original_is_not_taken_for_its_copy_when_the_result_has_moved_beside_it(source):
+    shutil.copy("Film.mkv", "Other.mkv")
+    make("out/Film.mp4")
+    Path("out/Film.mp4").rename("Film.mp4")
+    upscale(source, "Film.mp4", model="none", scale=2, overwrite=True)
+    assert read_subtitles(".") == {"Film.srt": SRT}
+
+
+@integration
+@pytest.mark.usefixtures("film")
+def test_what_was_written_under_the_name_of_the_source_is_not_taken_for_its_companion():
+    Path("Subs").mkdir()
+    Path("Film.srt").rename("Subs/en.srt")
+    for video, text in (({"start_s": 0.4}, SHIFTED), ({}, SRT)):
+        make("Film.mp4", **video)
+        assert read_subtitles(".") == {"Film.en.srt": text}
+
+
+@integration
+@pytest.mark.usefixtures("film")
 @pytest.mark.parametrize(("video", "click_s", "length_s"), [({"start_s": 0.4}, 0.1, 0.6), ({"slow_motion": 2}, 1, 2)])
 def test_an_audio_file_gets_the_times_of_the_result(video, click_s, length_s):
     samples = np.zeros((1, 48000), np.int16)

@@ -106,7 +106,7 @@ def place_result(
     added = make_way(target, record, kept) if is_replacing else []
     check_replaceable(target, overwrite, names, kept_names)
     added += companions.make_way(kept, is_replacing)
-    record = replace(record, companions=companions.list_hashes())
+    record = companions.add_to(record)
     if complete:
         record = complete(record, part, [*notes, *added])
     if record.restored:

@@ -52,6 +52,7 @@ class ResultRecord:
     has_user_code: a user's own stage or model made it.
     faults: the damage of its source.
     companions: the SHA-256 of each file that was written beside it, by name.
+    namesakes: those that have the name of their original, which a result that is moved may come to lie beside.
     """
 
     source: Content = field(default_factory=Content)
@@ -64,6 +65,7 @@ class ResultRecord:
     faults: Faults = field(default_factory=Faults)
     restored: Restored | None = None
     companions: dict[str, str] = field(default_factory=dict)
+    namesakes: list[str] = field(default_factory=list)
 
     @property
     def notes(self) -> tuple[str, ...]:

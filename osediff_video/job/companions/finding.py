@@ -95,12 +95,12 @@ def is_only_film(source: Path, target: Path) -> bool:
     return all(EXTRA.search(path.stem) or find_record(path) for path in others)
 
 
-def is_shared(path: Path, target: Path) -> bool:
-    """Return whether a file beside a result is named after another video or photograph as much."""
+def list_sharing(path: Path, target: Path) -> list[Path]:
+    """Return the other videos and photographs that a file beside a result is named after as much."""
     kinds = ANY_VIDEOS if path.suffix.lower() in TIMED else (*ANY_VIDEOS, *IMAGES, *UNREADABLE_IMAGES)
     own = max(1, measure_fit(path.name, target.name), measure_fit(path.name, get_stem(target)))
     rivals = (rival for rival in list_rivals(path, kinds) if fold_name(rival.name) != fold_name(target.name))
-    return any(measure_fit(path.name, base) >= own for rival in rivals for base in (rival.name, rival.stem))
+    return [one for one in rivals if max(measure_fit(path.name, one.name), measure_fit(path.name, one.stem)) >= own]
 
 
 def is_beside_result(stem: Path) -> bool:

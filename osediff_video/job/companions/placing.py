@@ -15,9 +15,9 @@ from image_core.storage.files import replacing, sha256
 from osediff_video.files.privacy import find_guards
 from osediff_video.files.target import add_number, check_name, fold_name
 from osediff_video.job.companions.adapting import adapt, name_adapted
-from osediff_video.job.companions.finding import find_beside, find_companions, get_stem, is_shared
+from osediff_video.job.companions.finding import find_beside, find_companions, get_stem, list_sharing
 from osediff_video.job.result_record import ResultRecord
-from osediff_video.job.result_store import list_records
+from osediff_video.job.result_store import find_record, list_records
 from osediff_video.media.cut import Cut
 from osediff_video.options.video import VideoOptions
 
@@ -43,9 +43,11 @@ class Companions:
         self.moved: dict[Path, Path] = {}
         self.notes: list[str] = []
         self.recorded: set[tuple[str, str]] = set()
+        self.own_names: set[str] = set()
         with suppress(OSError, MediaError):  # a folder without frames
             for record in records or list_records(target):
                 self.recorded |= record.companions.items()
+                self.own_names |= record.companions.keys() - record.namesakes
         self.of_source = self._find(source) if source and source.is_file() else {}
 
     def follow(self, result: Path, cut: Cut, scratch: Path, strict: bool = False) -> None:
@@ -85,8 +87,9 @@ class Companions:
         stem = get_stem(self.target)
         has_moved = os.path.lexists(kept)
         earlier = {self.target.with_name(name) for name, _ in self.recorded if name.startswith(f"{stem}.")}
-        earlier |= set(find_beside(self.target, self.target) if is_replacing else ())
-        for path in sorted(filter(os.path.lexists, earlier | set(self.waiting))):
+        if is_replacing:  # a plain NAME.json is more often a log than Takeout's
+            earlier |= find_beside(self.target, self.target).keys() - {self.target.with_name(f"{stem}.json")}
+        for path in filter(os.path.lexists, sorted(earlier | set(self.waiting))):
             new = self.waiting.get(path)
             if self._is_another_files(path) or (new and new.path == path):
                 continue
@@ -99,9 +102,12 @@ class Companions:
                 self.notes.append(f"the earlier {path.name} is kept as {self.moved[path].name}")
         return self.notes
 
-    def list_hashes(self) -> dict[str, str]:
-        """Return the companions for the record, without those that are equal to another file's."""
-        return {path.name: one.digest for path, one in self.waiting.items() if not self._is_another_files(path)}
+    def add_to(self, record: ResultRecord) -> ResultRecord:
+        """Return a record with the companions, except those that are equal to another file's."""
+        own = {path.name: one for path, one in self.waiting.items() if not self._is_another_files(path)}
+        hashes = {name: one.digest for name, one in own.items()}
+        namesakes = [name for name, one in own.items() if one.original and one.original.name.lower() == name.lower()]
+        return replace(record, companions=record.companions | hashes, namesakes=[*record.namesakes, *namesakes])
 
     def write(self, result: Path) -> None:
         """Write each companion, as private as the result and its original, whose date it gets. Raises OutputError."""
@@ -121,7 +127,7 @@ class Companions:
 
     def _find(self, source: Path) -> dict[Path, str]:
         found = find_companions(source, self.target)
-        written = {self.target.parent.resolve() / name for name, _ in self.recorded}
+        written = {self.target.parent.resolve() / name for name in self.own_names}
         return {path: name for path, name in found.items() if path.parent.resolve() / path.name not in written}
 
     def _assign(self, companion: Companion, name: str, needs_full_name: bool) -> Path:
@@ -142,7 +148,10 @@ class Companions:
         if not path.is_file():
             return False
         is_of_source = any(one.is_file() and path.samefile(one) for one in self.of_source)
-        return is_of_source or (is_shared(path, self.target) and not self._is_ours(path))
+        if is_of_source or not (sharing := list_sharing(path, self.target)):
+            return is_of_source
+        may_be_original = path.name not in self.own_names and not all(map(find_record, sharing))
+        return may_be_original or not self._is_ours(path)
 
     def _is_ours(self, path: Path) -> bool:
         return bool(self.recorded) and hash_file(path) in {digest for _, digest in self.recorded}
@@ -159,7 +168,7 @@ def add_missing(record: ResultRecord, source: Path, target: Path, options: Video
         with tempfile.TemporaryDirectory() as scratch:
             companions.follow(target, cut, Path(scratch))
             companions.write(target)
-    return replace(record, companions=record.companions | companions.list_hashes())
+    return companions.add_to(record)
 
 
 def name_pair(name: str) -> str:
