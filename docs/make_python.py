@@ -73,6 +73,7 @@ FOR_OUR_CODE = {
     "Progress": ("startup_s", "planned_s", "writing_s"),
     "Damage": ("is_image", "defaults", "is_cascade", "keeps_size"),
     "RestoreItem": ("is_named", "followed"),
+    "Result": ("segments", "finished_segments"),
 }  # fmt: skip
 """Fields that are of no use to a caller."""
 
@@ -92,7 +93,10 @@ def described(name: str) -> list[str]:
     if name == "__version__":
         return ["Version of the installed package, a string.", ""]
     if name == "OSEDiffPipeline":
-        return ["A one-step model with the habits of diffusers; see [the method](method.md#the-pipeline).", ""]
+        return [
+            "A one-step model with gradients and the habits of diffusers; see [the method](method.md#the-pipeline).",
+            "",
+        ]
     thing = getattr(osediff_video, name)
     if isinstance(thing, str):
         run = "this" if name == "MADE_NOW" else "an earlier"

@@ -9,7 +9,13 @@ from osediff_video.images.image_file import ImageFile, encode_image, reporting_d
 from osediff_video.images.pixel_limit import read_without_pixel_limit
 from osediff_video.metadata.tiff_block import SIGNATURES
 
-SUFFIXES = {png.SIGNATURE: ".png", b"\xff\xd8": ".jpg", b"RIFF": ".webp", b"BM": ".bmp", SIGNATURES: ".tif"}
+SUFFIXES: dict[bytes | tuple[bytes, ...], str] = {
+    png.SIGNATURE: ".png",
+    b"\xff\xd8": ".jpg",
+    b"RIFF": ".webp",
+    b"BM": ".bmp",
+    SIGNATURES: ".tif",
+}
 """The formats that can be written, by the first bytes of a file."""
 
 

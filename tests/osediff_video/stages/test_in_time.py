@@ -219,7 +219,7 @@ def test_real_time_is_for_pipes(source, tmp_path):
         upscale(source, tmp_path / "out.mkv", model="lite", video=VideoOptions(realtime=True))
     assert not (tmp_path / "out.mkv").exists()
     assert "a file can wait" in run("upscale", source, "-o", tmp_path / "out.mkv", "--realtime", code=1)
-    with pytest.raises(ValueError, match="frames in memory"):
+    with pytest.raises(ValueError, match="max_delay_frames"):
         upscale_frames(sample_images(1, 16, 16), model="lite", video=VideoOptions(realtime=True))
     for wrong in ({"temporal": "latent"}, {"uncertainty": "maps"}):
         with pytest.raises(ValueError, match="realtime has no"):
