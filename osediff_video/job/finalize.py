@@ -97,7 +97,7 @@ def finish_job(plan: VideoPlan, job: Job, progress: PassProgress, complete: Comp
         announce("verifying the result")
         streams = assembled.streams
         notes += [*track_notes, *assembled.notes, *describe_revisions(plan, streams)]
-        check = verify_result(plan, part, assembled, track, segments, cut, faults, stored)
+        check = verify_result(plan, part, assembled, track, segments, cut, jumps, faults, stored)
     else:
         export_images(plan, job.folder, segments, part, made, progress)
         check = None
@@ -214,6 +214,7 @@ def verify_result(
     track: Track,
     segments: list[Segment],
     cut: Cut,
+    jumps: tuple[Jump, ...],
     faults: Faults,
     stored: PacketTimes,
 ) -> Verification:
@@ -223,7 +224,7 @@ def verify_result(
     """
     shift = cut.shift_result(track.time_base)
     times = sorted(pts - shift for segment in track.segments for pts in segment.order)
-    check = verify(plan.path, track.time_base, part, times, assembled.streams, cut, assembled.payloads)
+    check = verify(plan.path, track.time_base, part, times, assembled.streams, cut, assembled.payloads, jumps)
     if not check.same_images:
         raise OutputError(
             f"{part}: holds other frames than were encoded; the disk or the memory of this machine may be faulty. All "
@@ -249,7 +250,7 @@ def verify_result(
         differences += level_differences(
             source, result, segments, plan.encoder, moved_s, plan.segment_frames, cut.slowdown
         )
-    return replace(check, differences=tuple(differences))
+    return replace(check, differences=(*check.differences, *differences))
 
 
 def report_gaps(check: Verification | None, frames: int, plan: VideoPlan, gaps: list[Gap]) -> Verification:

@@ -1,6 +1,7 @@
 """Transcode audio that the container cannot hold, to a channel layout and sample rate that the encoder supports."""
 
 from collections import defaultdict
+from collections.abc import Iterable
 from dataclasses import replace
 from fractions import Fraction
 
@@ -16,6 +17,7 @@ from av.packet import Packet
 from osediff_video.media.audio_changes import ExcerptRecorder
 from osediff_video.media.cut import Cut
 from osediff_video.media.reading.audio_decoder import AudioDecoder, describe_form
+from osediff_video.media.reading.steady_clock import SteadyClock
 from osediff_video.media.remux import StreamCopy
 from osediff_video.media.stream_plan import TV_SAMPLE_RATE, StreamPlan
 
@@ -106,6 +108,8 @@ class AudioTranscoder(StreamCopy):
         self.shifted = round(cut.shift_s * self.rate)
         self.fitting = self.rate, self.layout  # what the present frames need
         self.seconds: dict[tuple[int, str], float] = defaultdict(float)
+        self.clock = SteadyClock[AudioFrame](self.rate)
+        self.stamp = 0  # of a frame that has none
         self.recorder = ExcerptRecorder(cut)
         self.taken_until_s = Fraction(0)  # the middle of the latest frame
 
@@ -158,14 +162,24 @@ class AudioTranscoder(StreamCopy):
             self.encoder.codec_context.format, self.layout, self.rate, threads=1
         )
         self.resampler = None if frame is None else resampler
+        # where there is nothing to convert, what empties it comes back too
+        wholes = [whole for whole in resampler.resample(frame) if whole is not None]
         packets = []
-        for whole in resampler.resample(frame):
-            # where there is nothing to convert, what empties it comes back too
-            if whole is None or (part := trimmed(whole, self.cut)) is None:
+        for whole in wholes:
+            self.stamp = self.stamp if whole.pts is None else whole.pts
+            packets += self.encode_settled(self.clock.add(self.stamp, whole.samples, whole))
+            self.stamp += whole.samples
+        return packets
+
+    def encode_settled(self, settled: Iterable[tuple[int, AudioFrame]]) -> list[Packet]:
+        packets = []
+        for time, whole in settled:
+            whole.pts = time
+            whole.time_base = Fraction(1, self.rate)
+            if (part := trimmed(whole, self.cut)) is None:
                 continue
-            self.cut = replace(self.cut, start_s=None)  # a later frame is kept whole, even if its timestamp strays
-            if part.pts is not None:
-                part.pts -= self.shifted
+            self.cut = replace(self.cut, start_s=None)  # a later frame is kept whole, even if its time goes back
+            part.pts = (part.pts or 0) - self.shifted
             packets += self.encode_samples(part)
         return packets
 
@@ -173,4 +187,5 @@ class AudioTranscoder(StreamCopy):
         return self.encoder.encode(frame)
 
     def flush(self) -> list[Packet]:
-        return self.decoded(None) + self.resampled(None) + self.encode_samples(None)
+        packets = self.decoded(None) + self.resampled(None)
+        return packets + self.encode_settled(self.clock.flush()) + self.encode_samples(None)

@@ -15,9 +15,10 @@ from av.stream import Stream
 from numpy.typing import NDArray
 
 from osediff_video.media.accessors import get_context
-from osediff_video.media.audio_offset import LEAST_GAP_S, MIN_CORRELATION, SAMPLE_RATE, SEEK_MARGIN_S, SILENCE, excerpt
+from osediff_video.media.audio_offset import MIN_CORRELATION, SAMPLE_RATE, SEEK_MARGIN_S, SILENCE, excerpt
 from osediff_video.media.container import open_container
 from osediff_video.media.cut import Cut
+from osediff_video.media.reading.steady_clock import LEAST_GAP_S
 from osediff_video.media.stream_plan import codec_name
 
 HEADER_MASKS = {

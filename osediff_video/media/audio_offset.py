@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 
 from osediff_video.media.container import open_container, readable_packets
 from osediff_video.media.reading.audio_decoder import AudioDecoder, describe_form
+from osediff_video.media.reading.steady_clock import SteadyClock
 
 SAMPLE_RATE = 8000
 """In Hz: offsets are resolved to an eighth of a millisecond."""
@@ -34,60 +35,62 @@ NEAR_PEAK = 0.95
 
 MIN_CORRELATION = 0.5
 
-LEAST_GAP_S = Fraction(1, 50)
-"""A shorter gap between audio frames is the container's rounding; players ignore it."""
-
-FRAME_S, ROUNDING_S = Fraction(1, 20), Fraction(3, 2000)
-"""How long a compressed audio frame lasts at most, and by how much Matroska's milliseconds move it."""
+ROUNDING_S = Fraction(3, 2000)
+"""By how much Matroska's milliseconds move a frame."""
 
 Piece = tuple[Fraction, NDArray[np.float32]]
 """Mono samples, and the time of the first one in seconds."""
 
 
 def audio_offset(
-    source: Path, index: int | None, target: Path, moved_s: Fraction, tolerance_s: Fraction
+    source: Path, index: int | None, target: Path, moved_s: Fraction, tolerance_s: Fraction, place: int | None = None
 ) -> Fraction | None:
     """Return by how many seconds the audio of `target` lags that of `source`, beyond the intended `moved_s`.
 
-    index: of the stream in `source`; in `target` it is the first. Returns None for silent or uncorrelated audio.
+    index, place: of the stream in `source` and in `target`; None is the first. Returns None for silent or uncorrelated
+    audio.
     """
     begin_s = first_audible(source, index)
     if begin_s is None:
         return None
     before = excerpt(source, index, begin_s - BEFORE_S)
-    return lag(before, excerpt(target, None, begin_s - BEFORE_S + moved_s), tolerance_s)
+    offset_s = lag(before, excerpt(target, place, begin_s - BEFORE_S + moved_s), tolerance_s)
+    return offset_s and beyond_strays(offset_s, stamped_samples(source, index), begin_s)
 
 
 def part_offset(
-    source: Path, index: int, target: Path, moved_s: Fraction, tolerance_s: Fraction, start_s: Fraction | None = None
+    source: Path,
+    index: int,
+    target: Path,
+    moved_s: Fraction,
+    tolerance_s: Fraction,
+    start_s: Fraction | None = None,
+    place: int | None = None,
 ) -> Fraction | None:
     """Return the same for a `target` that holds a part of `source`, by the first audio of that part.
 
     start_s: where the part begins in the source; None is its beginning.
     """
-    begin_s = first_audible(target, None)
+    begin_s = first_audible(target, place)
     if begin_s is None:
         return None
     from_s = None if start_s is None else start_s - SEEK_MARGIN_S
-    before, after = excerpt(source, index, begin_s - moved_s, from_s), excerpt(target, None, begin_s)
+    before, after = excerpt(source, index, begin_s - moved_s, from_s), excerpt(target, place, begin_s)
     before[len(np.trim_zeros(after, "b")) :] = 0
     offset_s = lag(before, after, tolerance_s)
-    if offset_s is None or start_s is None:
-        return offset_s
-    return min([offset_s, *(offset_s - stray_s for stray_s in stray_stamps(source, index, start_s))], key=abs)
+    return offset_s and beyond_strays(offset_s, stamped_samples(source, index, from_s), begin_s - moved_s)
 
 
-def stray_stamps(path: Path, index: int, start_s: Fraction) -> list[Fraction]:
-    """Return by how much the timestamps of the frames at a cut lie after the time that their samples have reached.
+def beyond_strays(offset_s: Fraction, pieces: Iterable[Piece], begin_s: Fraction) -> Fraction:
+    """Return what is left of an offset beyond the range in which the source's timestamps stray from its samples.
 
-    Those of phones and screen recorders stray by several milliseconds. A part begins at one of them, as a player does
-    after a seek.
+    Those of phones and screen recorders stray by several milliseconds, and those of browsers by a hundred. A player
+    may begin at any of them.
     """
-    pieces = stamped_samples(path, index, start_s - SEEK_MARGIN_S)
-    stamped = list(itertools.takewhile(lambda piece: piece[0] <= start_s + FRAME_S, pieces))
-    times = [(stamp_s, time_s) for (stamp_s, _), (time_s, _) in zip(stamped, gapless(stamped), strict=True)]
-    strays = [stamp_s - time_s for stamp_s, time_s in times if stamp_s >= start_s - FRAME_S]
-    return [stray_s for stray_s in strays if abs(stray_s) > ROUNDING_S]
+    stamped = list(itertools.takewhile(lambda piece: piece[0] <= begin_s + LENGTH_S, pieces))
+    strays = [stamp_s - time_s for (stamp_s, _), (time_s, _) in zip(stamped, gapless(stamped), strict=True)]
+    range_s = max(strays, default=Fraction(0)) - min(strays, default=Fraction(0))
+    return offset_s if range_s <= ROUNDING_S else offset_s - max(-range_s, min(offset_s, range_s))
 
 
 def first_audible(path: Path, index: int | None) -> Fraction | None:
@@ -129,11 +132,12 @@ def audio_stream(container: InputContainer, index: int | None) -> AudioStream | 
 
 def gapless(pieces: Iterable[Piece]) -> Iterator[Piece]:
     """Yield the pieces at the times at which they are played: each follows the one before, unless there is a gap."""
-    end_s = Fraction(-1)
-    for stamp_s, samples in pieces:
-        time_s = end_s if abs(stamp_s - end_s) < LEAST_GAP_S else stamp_s
-        end_s = time_s + Fraction(len(samples), SAMPLE_RATE)
-        yield time_s, samples
+    clock = SteadyClock[NDArray[np.float32]](SAMPLE_RATE)
+    settled = (
+        one for stamp_s, samples in pieces for one in clock.add(round(stamp_s * SAMPLE_RATE), len(samples), samples)
+    )
+    for time, samples in itertools.chain(settled, clock.flush()):
+        yield Fraction(time, SAMPLE_RATE), samples
 
 
 def stamped_samples(path: Path, index: int | None, from_s: Fraction | None = None) -> Iterator[Piece]:

@@ -1,6 +1,6 @@
 """Open a container, choose its video stream, and read packets over damage."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from fractions import Fraction
 from pathlib import Path
@@ -17,6 +17,7 @@ from image_core.storage.reading import describe_failure, open_input
 from osediff_video.files.suffixes import PIPE
 from osediff_video.media.accessors import get_stream, read_rational
 from osediff_video.media.demuxing.feed import Feed
+from osediff_video.media.demuxing.fragments import without_fragments
 from osediff_video.media.demuxing.hevc_layers import hide_unreadable_layers
 from osediff_video.media.demuxing.programme import Programme, find_programme
 from osediff_video.media.demuxing.stdin import Replay, standard_input
@@ -197,6 +198,10 @@ class UnreadableError(MediaError):
     """Report that too much of a file is unreadable for reading on."""
 
 
+Reader = Callable[[InputContainer, Sequence[Stream]], Iterator[Packet]]
+"""Gives the packets of some streams: `readable_packets`, or a sample of them."""
+
+
 def readable_packets(container: InputContainer, streams: Sequence[Stream]) -> Iterator[Packet]:
     """Yield packets of `streams` in file order, then the flushing ones; unreadable data is skipped.
 
@@ -206,7 +211,7 @@ def readable_packets(container: InputContainer, streams: Sequence[Stream]) -> It
         return with_browser_delays(demux_over_damage(container, streams))
     view = FEEDS[container].view if container in FEEDS else None
     if view is None:
-        return demux_over_damage(container, streams)
+        return without_fragments(demux_over_damage(container, streams))
 
     def read_window(pid: int, window: range) -> list[Packet]:
         with open_demuxer(view.path, {}, view.programme, window) as part:
@@ -216,7 +221,7 @@ def readable_packets(container: InputContainer, streams: Sequence[Stream]) -> It
     leaders = {index: leader for index, leader in find_leaders(container).items() if leader in streams}
     successors = [container.streams[index] for index in leaders if container.streams[index] not in streams]
     packets = excuse_switches(demux_over_damage(container, [*streams, *successors]), view)
-    return join_successors(packets, leaders, view, read_window)
+    return without_fragments(join_successors(packets, leaders, view, read_window))
 
 
 def demux_over_damage(container: InputContainer, streams: Sequence[Stream]) -> Iterator[Packet]:

@@ -54,6 +54,7 @@ class StreamCopy:
             packet.is_discard and self.last_dts is not None
         ):  # left out by an edit list; before the first it is a lead-in
             return []
+        self.give_time(packet)
         self.give_duration(packet)
         if self.cut and not self.move(packet):
             return []
@@ -62,6 +63,13 @@ class StreamCopy:
         self.awaits_keyframe = False
         packet.stream = self.stream
         return [packet]
+
+    def give_time(self, packet: Packet) -> None:
+        """Let audio without a timestamp follow the packet before it, or muxers would refuse it."""
+        stream = get_stream(packet)
+        if stream.type == "audio" and packet.pts is None:
+            follows = (stream.start_time or 0) if self.last_dts is None else self.last_dts + (packet.duration or 0)
+            packet.pts = packet.dts = follows if packet.dts is None else packet.dts
 
     def give_duration(self, packet: Packet) -> None:
         """Give a packet without a duration that of the one before, or MP4 would drop the last.

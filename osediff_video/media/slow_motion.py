@@ -4,7 +4,6 @@ import math
 import re
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from dataclasses import replace
 from fractions import Fraction
 
 from av.audio.fifo import AudioFifo
@@ -17,7 +16,7 @@ from osediff_video.media.audio import AudioTranscoder
 from osediff_video.media.dvd_subtitles import END, commands
 from osediff_video.media.image_subtitles import DvbMover, segments
 from osediff_video.media.remux import with_data
-from osediff_video.media.stream_plan import StreamPlan, choose_audio_codec, codec_name
+from osediff_video.media.stream_plan import StreamPlan, codec_name, plan_conversion
 
 GAP_S, TAIL_S = 0.02, 0.25
 """A larger step in the audio's timestamps is kept. So much silence pushes the last samples through the filter."""
@@ -34,8 +33,7 @@ ASS_TIMES = {b"fad": slice(0, 2), b"fade": slice(3, 7), b"move": slice(4, 6), b"
 def plan_slowed(stream: StreamPlan, container_format: str, slowdown: Fraction) -> StreamPlan:
     if slowdown == 1 or stream.kind != "audio" or stream.action == "drop":
         return stream
-    codec = choose_audio_codec(stream, container_format)
-    return replace(stream, action="convert", to=codec, reason="it is slowed down", remedy="")
+    return plan_conversion(stream, container_format, "it is slowed down")
 
 
 class Stretch:

@@ -261,6 +261,10 @@ def choose_audio_codec(plan: StreamPlan, container_format: str) -> str:
     return "pcm_s24le" if is_lossless else AUDIO_CODECS[container_format]
 
 
+def plan_conversion(plan: StreamPlan, container_format: str, reason: str) -> StreamPlan:
+    return replace(plan, action="convert", to=choose_audio_codec(plan, container_format), reason=reason, remedy="")
+
+
 def plan_changing_audio(stream: Stream, target: str) -> StreamPlan | None:
     """Return the conversion of a track that no header of the source describes; None for other audio."""
     assert isinstance(stream.container, InputContainer)

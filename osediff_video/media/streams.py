@@ -1,7 +1,8 @@
 """Carry over everything of a video besides its images: packets as they are, or converted where they must be."""
 
 import math
-from collections.abc import Callable, Iterator, Sequence
+import os
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import replace
 from fractions import Fraction
@@ -9,7 +10,7 @@ from pathlib import Path
 
 import av
 from av.audio.stream import AudioStream
-from av.container import InputContainer, OutputContainer
+from av.container import OutputContainer
 from av.packet import Packet
 from av.stream import Stream
 from av.subtitles.stream import SubtitleStream
@@ -19,7 +20,7 @@ from osediff_video.media.accessors import get_stream, read_rational
 from osediff_video.media.audio import AudioTranscoder
 from osediff_video.media.audio_changes import Excerpt, ParameterWatch
 from osediff_video.media.chapters import carried_chapters
-from osediff_video.media.container import UnreadableError, open_container, readable_packets, video_stream
+from osediff_video.media.container import Reader, UnreadableError, open_container, readable_packets, video_stream
 from osediff_video.media.cut import Cut
 from osediff_video.media.demuxing.timeline import Timeline, frame_rate
 from osediff_video.media.file_tags import carried_tags, timecode_at
@@ -27,22 +28,24 @@ from osediff_video.media.payload import PayloadDigest, Payloads, is_content, num
 from osediff_video.media.reading.edits import Edits
 from osediff_video.media.remux import StreamCopy, SubtitleConverter, SubtitleMerger, SubtitleMover, SubtitleUnpacker
 from osediff_video.media.slow_motion import AudioStretcher, slow_packet
-from osediff_video.media.stream_plan import StreamPlan, add_attachment, add_copy, choose_audio_codec
+from osediff_video.media.stream_plan import StreamPlan, add_attachment, add_copy, plan_conversion
 from osediff_video.types import Jump, number_of
 
 ONE_AT_A_TIME = ("mov_text",)
 """Text formats of tracks that cannot hold lines which overlap."""
 
-NO_UTF8 = "choose its encoding in the player"
+REFUSALS = av.ArgumentError, av.InvalidDataError, av.error.PatchWelcomeError
+"""How a muxer refuses a packet."""
 
-Reader = Callable[[InputContainer, Sequence[Stream]], Iterator[Packet]]
+NO_UTF8 = "choose its encoding in the player"
 
 
 class OtherStreams:
     """Write all planned streams of one video to an output, with its tags and chapters. Use as a context.
 
     jumps: where the times of the source start again; the streams are continued as the video is. read: gives the
-    packets of some streams. filled: indices of the output's streams that have content.
+    packets of some streams. filled: indices of the output's streams that have content. refused: indices of the
+    source's audio of which the muxer does not take every packet, once there was a reason to look.
     """
 
     def __init__(
@@ -55,6 +58,9 @@ class OtherStreams:
         read: Reader = readable_packets,
     ) -> None:
         self.output, self.cut, self.read, self.files = output, cut, read, ExitStack()
+        self.source, self.plans, self.jumps = source, plans, jumps
+        self.target = output.format.name
+        self.refused: set[int] | None = None
         self.remuxers: dict[int, StreamCopy] = {}
         self.last_dts: dict[int, int] = {}
         self.filled: set[int] = set()
@@ -70,8 +76,8 @@ class OtherStreams:
                 self.add(plan, self.container.streams[plan.index])
         packets = self.demux([self.container.streams[index] for index in self.remuxers])
         self.packets = (slow_packet(packet, cut.slowdown) for packet in packets)
-        output.metadata.update(carried_tags(self.container.metadata, output.format.name))
-        output.set_chapters(carried_chapters(self.container, cut, output.format.name))
+        output.metadata.update(carried_tags(self.container.metadata, self.target))
+        output.set_chapters(carried_chapters(self.container, cut, self.target))
 
     def add(self, plan: StreamPlan, stream: Stream) -> None:
         if plan.action == "copy" and stream.type == "attachment":
@@ -81,7 +87,7 @@ class OtherStreams:
             added = self.remuxers[plan.index].stream
             self.digests[added.index] = PayloadDigest(stream)
             if stream.type == "audio" and stream.codec_context:
-                self.watches[plan.index] = ParameterWatch(stream, keeps_headers=self.output.format.name == "mpegts")
+                self.watches[plan.index] = ParameterWatch(stream, keeps_headers=self.target == "mpegts")
         elif plan.action == "rewrite" and plan.window is not None:
             self.remuxers[plan.index] = SubtitleMover(stream, self.output, self.cut, plan.window)
             added = self.remuxers[plan.index].stream
@@ -99,15 +105,15 @@ class OtherStreams:
             self.remuxers[plan.index] = SubtitleUnpacker(stream, self.output, self.cut, plan.to)
             added = self.remuxers[plan.index].stream
         elif plan.action == "attach":
-            image = next((packet for packet in self.container.demux(stream) if packet.size), None)
-            self.container.seek(0)
+            with open_container(self.source) as other:  # a seek back to the start would skip early audio
+                image = next((bytes(packet) for packet in other.demux(other.streams[plan.index]) if packet.size), None)
             if image is None:
                 return
             name = stream.metadata.get("filename") or f"cover.{plan.to.split('/')[1].replace('jpeg', 'jpg')}"
-            added = add_attachment(self.output, name, plan.to, bytes(image))
+            added = add_attachment(self.output, name, plan.to, image)
         else:
             return
-        tags = carried_tags(stream.metadata, self.output.format.name)
+        tags = carried_tags(stream.metadata, self.target)
         if stream.type == "attachment" or plan.action == "attach":
             tags = {k: v for k, v in tags.items() if k.lower() not in ("filename", "mimetype")}
         added.metadata.update(tags)
@@ -117,7 +123,7 @@ class OtherStreams:
     def tag_video(self, stream: VideoStream) -> None:
         """Give the upscaled stream the tags of the source's stream."""
         original = video_stream(self.container, Path())
-        tags = carried_tags(original.metadata, self.output.format.name)
+        tags = carried_tags(original.metadata, self.target)
         for held in (tags, self.output.metadata):  # MXF and DV state it for the file; Matroska in capitals
             for key in [key for key in held if key.lower() == "timecode"]:
                 timecode = held.pop(key)
@@ -165,7 +171,9 @@ class OtherStreams:
             self.put_in_order(packet)
             try:
                 self.output.mux_one(packet)
-            except av.ArgumentError, av.InvalidDataError:
+            except REFUSALS:
+                if self.convert_refused():
+                    raise
                 self.lost += 1
             else:
                 if is_content(packet):
@@ -173,17 +181,46 @@ class OtherStreams:
                 if digest := self.digests.get(get_stream(packet).index):
                     digest.update(packet)
 
+    def convert_refused(self) -> list[StreamPlan] | None:
+        """Return the plans with the audio converted of which the muxer refuses a packet; None if there is none.
+
+        Each track is written alone, since a muxer that interleaves reports an error some packets late.
+        """
+        if self.refused is None:
+            copied = [plan for plan in self.plans if (plan.kind, plan.action) == ("audio", "copy")]
+            self.refused = {plan.index for plan in copied if not self.is_taken(plan)}
+        if not self.refused:
+            return None
+        reason = f"{self.target} does not take all its packets"
+        return [plan_conversion(one, self.target, reason) if one.index in self.refused else one for one in self.plans]
+
+    def is_taken(self, plan: StreamPlan) -> bool:
+        try:
+            with (
+                av.open(os.devnull, "w", format=self.target) as output,
+                OtherStreams(self.source, [plan], output, self.cut, self.jumps) as alone,
+            ):
+                alone.refused = {plan.index}  # so that a refusal is raised
+                output.start_encoding()
+                alone.mux_until(None)
+        except REFUSALS:
+            return False
+        return True
+
     def put_in_order(self, packet: Packet) -> None:
-        """Move a packet forward where a damaged source goes back in time: decoding times of a stream must grow."""
-        index = get_stream(packet).index
-        last = self.last_dts.get(index)
+        """Move a packet forward where the source's times go back, or stand still and the muxer would refuse that."""
+        stream = get_stream(packet)
         if packet.dts is None:
             return
-        if last is not None and packet.dts < last:
-            packet.dts = last
-            packet.pts = None if packet.pts is None else max(packet.pts, last)
-            self.moved += 1
-        self.last_dts[index] = packet.dts
+        must_grow = stream.type in ("audio", "video") and self.target not in ("matroska", "webm")
+        if must_grow and stream.time_base:
+            packet.rescale_ts(stream.time_base)
+        last = self.last_dts.get(stream.index)
+        if last is not None and packet.dts < last + must_grow:
+            self.moved += packet.dts < last
+            packet.dts = last + must_grow
+            packet.pts = None if packet.pts is None else max(packet.pts, packet.dts)
+        self.last_dts[stream.index] = packet.dts
 
     @property
     def payloads(self) -> Payloads:
@@ -199,8 +236,7 @@ class OtherStreams:
         if isinstance(remuxer, AudioTranscoder):
             return remuxer.complete_plan(plan)
         if plan.index in self.watches and self.watches[plan.index].has_changed:
-            codec = choose_audio_codec(plan, self.output.format.name)
-            return replace(plan, action="convert", to=codec, reason="its sample rate or its channels change")
+            return plan_conversion(plan, self.target, "its sample rate or its channels change")
         if remuxer and not remuxer.is_utf8:
             return replace(
                 plan, action="extract", reason=f"it is not UTF-8, so it cannot become {plan.to}", remedy=NO_UTF8

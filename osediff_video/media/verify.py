@@ -1,4 +1,4 @@
-"""Check a finished video: all frames present, each at its time, audio where it was, and copies as they were."""
+"""Check a finished video: all frames present, each at its time, all audio where it was, and copies as they were."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -6,20 +6,15 @@ from fractions import Fraction
 from pathlib import Path
 
 from osediff_video.media.accessors import get_stream
-from osediff_video.media.audio_offset import audio_offset, audio_stream, part_offset
-from osediff_video.media.container import open_container, readable_packets, ticks, video_stream
+from osediff_video.media.audio_check import SOUND_TOLERANCE_S, TrackCheck, check_audio
+from osediff_video.media.container import open_container, ticks, video_stream
 from osediff_video.media.cut import WHOLE, Cut
 from osediff_video.media.payload import PayloadDigest, Payloads, is_content, numbered
-from osediff_video.media.reading.edits import Edits
 from osediff_video.media.stream_plan import StreamPlan
+from osediff_video.types import Jump
 
 MATROSKA_TICK_S = Fraction(1, 1000)
 TRANSPORT_TICK_S = Fraction(1, 90000)
-SOUND_TOLERANCE_S = Fraction(3, 2000)
-"""Containers that count milliseconds round a time on both ways, audio and first frame."""
-
-HEARD_TOLERANCE_S = Fraction(1, 200)
-"""Audio that was encoded anew or trimmed is compared by correlation; a listener notices ten times as much."""
 
 IMAGES = ("video", 0)
 """The upscaled video is the first that is written."""
@@ -33,11 +28,11 @@ class Verification:
     largest_error_s: largest timestamp error of a frame.
     tolerance_s: largest error that counts as rounding.
     shift_s: by which the container moved all streams alike (Matroska when audio starts before zero, MPEG-TS always).
-    sound_error_s: change of the time of the same audio against the first frame; None without comparable audio.
+    sound_error_s: how far the worst track has moved against the first frame; None without comparable audio.
     sound_tolerance_s: largest such change that is none.
     same_images: the encoded images are those that were written.
     changed: copied streams that hold other packets than the source.
-    differences: how the picture differs from the source in aspect ratio, colour description, times or levels.
+    differences: how it differs from the source in aspect ratio, colour description, times, levels or amount of audio.
     """
 
     frames_expected: int
@@ -78,11 +73,12 @@ def verify(
     streams: Sequence[StreamPlan] = (),
     cut: Cut = WHOLE,
     payloads: Payloads | None = None,
+    jumps: Sequence[Jump] = (),
 ) -> Verification:
     """Compare the presentation times in `target` with `expected_pts`, of the frames written, in `time_base`.
 
     streams: what became of those of `source`. payloads: digests of the encoded images and of the copied streams that
-    must be there, see `PayloadDigest`. Reads packets, decodes little. Raises MediaError when a file does not open.
+    must be there, see `PayloadDigest`. jumps: of the source's times. Decodes only converted audio. Raises MediaError.
     """
     with open_container(target, packets_only=True) as container:
         stream = video_stream(container, target)
@@ -111,40 +107,20 @@ def verify(
     # Matroska knows no negative times: its muxer moves all streams together, to the millisecond
     shift = _shift(pairs, tolerance) if moves else Fraction(0)
     error = max((abs(f - e - shift) for f, e in pairs), default=Fraction(0))
-    audio = next((s for s in streams if s.kind == "audio" and s.action in ("copy", "convert")), None)
-    audio_error = None
-    if audio is not None and found and expected and cut.slowdown == 1:  # stretched audio has another waveform
-        moved_s = found[0] - expected[0] - cut.shift(time_base) * time_base
-        audio_error = audio_moved(source, target, audio, moved_s, cut)
-        if audio_error is not None and abs(audio_error) <= tolerance:
-            audio_error = Fraction(0)  # both times are rounded by the container
-    is_heard = audio is not None and (audio.action == "convert" or cut.is_part)
-    audio_tolerance = HEARD_TOLERANCE_S if is_heard else SOUND_TOLERANCE_S
+    tracks = []
+    if found and expected:
+        moved_s = found[0] - expected[0] - cut.shift_result(time_base) * time_base
+        tracks = check_audio(source, target, streams, cut, jumps, moved_s)
+    measured = (track for track in tracks if track.offset_s is not None)
+    worst = max(measured, key=lambda track: track.excess_s, default=TrackCheck(-1, None, SOUND_TOLERANCE_S, None))
+    audio_error = worst.offset_s
+    if audio_error is not None and abs(audio_error) <= tolerance:
+        audio_error = Fraction(0)  # both times are rounded by the container
+    differences = tuple(track.difference for track in tracks if track.difference)
     wrong = [name for name, payload in (payloads or {}).items() if held.get(name) != payload]
     changed = tuple(f"{kind} {number + 1}" for kind, number in wrong if (kind, number) != IMAGES)
     times = len(expected), len(found), error, tolerance, shift
-    return Verification(*times, audio_error, IMAGES not in wrong, changed, audio_tolerance)
-
-
-def audio_moved(source: Path, target: Path, audio: StreamPlan, moved_s: Fraction, cut: Cut = WHOLE) -> Fraction | None:
-    """Return by how many seconds the audio came to lie later against the images, which moved by `moved_s`."""
-    if cut.is_part:
-        return part_offset(source, audio.index, target, moved_s, HEARD_TOLERANCE_S, cut.start_s)
-    if audio.action == "convert":
-        return audio_offset(source, audio.index, target, moved_s, SOUND_TOLERANCE_S)
-    before, after = copied_audio(source, audio.index), copied_audio(target, None)
-    return None if before is None or after is None else after - before - moved_s
-
-
-def copied_audio(path: Path, index: int | None) -> Fraction | None:
-    """Return the time of the first packet in seconds: the same in source and copy, whatever players skip of it."""
-    edits = Edits()
-    with open_container(path, packets_only=True) as container:
-        stream = audio_stream(container, index)
-        for packet in () if stream is None else readable_packets(container, [stream]):
-            for first in edits.kept(packet) if packet.size and packet.pts is not None else ():
-                return None if first.pts is None else first.pts * first.time_base
-    return None
+    return Verification(*times, audio_error, IMAGES not in wrong, changed, worst.tolerance_s, differences)
 
 
 def _shift(pairs: Sequence[tuple[Fraction, Fraction]], tolerance: Fraction) -> Fraction:

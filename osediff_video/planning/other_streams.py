@@ -44,7 +44,7 @@ def plan_other_streams(
     if order.encoding.tv:
         streams, notes = limit_sample_rates(source, streams, options.audio)
     if trials:
-        streams = rehearse(source, streams, container_format, info)
+        streams = rehearse(source, streams, container_format, info, bool(options.start_s or options.end_s))
     if not options.allow_damaged:
         check_audio_is_kept(source, streams)
     notes += [str(stream) for stream in streams if (stream.kind, stream.action) == ("video", "copy")]

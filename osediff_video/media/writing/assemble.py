@@ -26,7 +26,7 @@ from osediff_video.media.file_metadata import MOVIES, read_file_metadata
 from osediff_video.media.payload import PayloadDigest, Payloads, numbered
 from osediff_video.media.projection import pack_for_matroska, pack_for_movie, resize_projection
 from osediff_video.media.stream_plan import StreamPlan, name_for_apple
-from osediff_video.media.streams import OtherStreams
+from osediff_video.media.streams import REFUSALS, OtherStreams
 from osediff_video.media.writing.constant_rate import state_rate
 from osediff_video.media.writing.movie_boxes import disable_subtitles, reserve_boxes, write_boxes
 from osediff_video.media.writing.segment import Segment
@@ -98,13 +98,14 @@ def assemble(assembly: Assembly, part: Path, suffix: str) -> Assembled:
     Any packet may show that a stream cannot be written as planned. The file is then written again, since finding out in
     advance would cost every job a pass over its source.
     """
+    others = None
     try:
         with ExitStack() as files:
             container_format = CONTAINERS[suffix.lower()]
             longest_s = longest_step(assembly.segments) * assembly.time_base
             output = files.enter_context(open_output(part, container_format, assembly.time_base, longest_s))
             first = files.enter_context(open_container(assembly.folder / "00000.mkv"))
-            video, others = add_video_copy(output, first.streams.video[0], assembly), None
+            video = add_video_copy(output, first.streams.video[0], assembly)
             if assembly.source is not None:
                 others = files.enter_context(
                     OtherStreams(assembly.source, assembly.streams, output, assembly.cut, assembly.jumps)
@@ -142,6 +143,8 @@ def assemble(assembly: Assembly, part: Path, suffix: str) -> Assembled:
             pad_transport_stream(part)
         return assembled
     except (av.FFmpegError, ValueError, OSError) as error:
+        if isinstance(error, REFUSALS) and others is not None and (revised := others.convert_refused()):
+            return assemble(replace(assembly, streams=revised), part, suffix)
         raise OutputError(
             f"{part}: joining the segments failed ({reason(error)}); all finished frames are kept: make room or "
             "choose another container and run again"

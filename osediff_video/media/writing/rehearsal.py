@@ -2,9 +2,11 @@
 
 import io
 import itertools
+import tempfile
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from fractions import Fraction
 from pathlib import Path
 
 import av
@@ -15,11 +17,12 @@ from av.video.stream import VideoStream
 
 from image_core.errors import OutputError
 from osediff_video.media.accessors import get_stream
+from osediff_video.media.audio_check import check_audio
 from osediff_video.media.container import open_container, readable_packets
-from osediff_video.media.cut import Cut
+from osediff_video.media.cut import WHOLE, Cut
 from osediff_video.media.payload import is_content, numbered
-from osediff_video.media.stream_plan import UNDECODABLE, StreamPlan, accepts
-from osediff_video.media.streams import OtherStreams
+from osediff_video.media.stream_plan import UNDECODABLE, StreamPlan, accepts, plan_conversion
+from osediff_video.media.streams import REFUSALS, OtherStreams
 from osediff_video.media.writing.assemble import open_output
 from osediff_video.media.writing.encoder_log import words_of
 from osediff_video.media.yuv import black_frame
@@ -32,12 +35,16 @@ SIDE = 64
 """Pixels of the image that stands for the video, which `try_encoder` tries."""
 
 
-def rehearse(source: Path, streams: list[StreamPlan], container_format: str, info: VideoInfo) -> list[StreamPlan]:
-    """Write a little from several places of the source's other streams, as it will be written in the end.
+def rehearse(
+    source: Path, streams: list[StreamPlan], container_format: str, info: VideoInfo, is_part: bool = False
+) -> list[StreamPlan]:
+    """Write a little from several places of the source's other streams, and verify it, as will be done in the end.
 
-    Returns the plans, without sound that nothing can decode. Raises OutputError for what cannot be written.
+    is_part: those places may not be selected, so they are not verified. Returns the plans, without audio that nothing
+    can decode, and with that converted which cannot be copied. Raises OutputError for what cannot be written.
     """
     written, sample = io.BytesIO(), Sample()
+    others = None
     try:
         with open_output(written, container_format, info.time_base, 1 / info.frame_rate) as output:
             video = add_stand_in(output, info)
@@ -52,9 +59,12 @@ def rehearse(source: Path, streams: list[StreamPlan], container_format: str, inf
                 made = set(names.values())
         written.seek(0)
         with av.open(written, "r", format=container_format) as result:
-            filled = {get_stream(packet).index for packet in result.demux() if is_content(packet)}
-            held = set(numbered(result.streams, filled).values())
+            packets = [packet for packet in result.demux() if is_content(packet)]
+            held = set(numbered(result.streams, {get_stream(packet).index for packet in packets}).values())
+            frame_s = next(((one.pts or 0) * one.time_base for one in packets if one.stream_index == 0), Fraction(0))
     except (av.FFmpegError, ValueError, OSError) as error:
+        if isinstance(error, REFUSALS) and others is not None and (revised := others.convert_refused()):
+            return rehearse(source, revised, container_format, info, is_part)
         raise OutputError(
             f"{source}: its streams cannot be kept together in {container_format} ({words_of(error)}); write to .mkv "
             "instead"
@@ -62,12 +72,26 @@ def rehearse(source: Path, streams: list[StreamPlan], container_format: str, inf
     for plan in streams:
         if places.get(plan.index) in made - held:
             raise OutputError(f"{source}: {container_format} does not take {plan.name}; write to .mkv instead")
-    silent = {
-        plan.index
-        for plan in streams
-        if plan.kind == "audio" and plan.index in sample.last_dts and places.get(plan.index) not in made
-    }
-    return [without_sound(source, plan, container_format) if plan.index in silent else plan for plan in streams]
+    audio = [plan for plan in streams if plan.kind == "audio" and plan.index in sample.last_dts]
+    if audio and not is_part and (wrong := find_wrong_track(source, streams, written, frame_s - info.begins_s)):
+        if wrong.action != "copy":
+            raise OutputError(f"{source}: {wrong.name} would not arrive whole and in sync; write to another container")
+        converted = plan_conversion(wrong, container_format, "a copy would not be whole and in sync")
+        return rehearse(source, [converted if plan is wrong else plan for plan in streams], container_format, info)
+    silent = [plan for plan in audio if places.get(plan.index) not in made]
+    return [without_sound(source, plan, container_format) if plan in silent else plan for plan in streams]
+
+
+def find_wrong_track(
+    source: Path, streams: list[StreamPlan], written: io.BytesIO, moved_s: Fraction
+) -> StreamPlan | None:
+    """Return the first audio track that fails verification in a sample. moved_s: as in `check_audio`."""
+    with tempfile.TemporaryDirectory() as folder:
+        path = Path(folder, "sample")
+        path.write_bytes(written.getvalue())
+        checks = check_audio(source, path, streams, WHOLE, (), moved_s, Sample().read)
+    failed = {check.index for check in checks if check.difference or check.excess_s > 0}
+    return next((plan for plan in streams if plan.index in failed), None)
 
 
 class Sample:

@@ -13,9 +13,9 @@ import numpy as np
 import pytest
 
 from osediff_video.files.suffixes import CONTAINERS
+from osediff_video.media.audio_check import audio_moved
 from osediff_video.media.cut import Cut
 from osediff_video.media.stream_plan import plan_streams
-from osediff_video.media.verify import audio_moved
 from osediff_video.options.encoding import Encoding
 from tests.support.media_files import copy, sample_image
 
