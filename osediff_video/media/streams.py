@@ -218,7 +218,8 @@ class OtherStreams:
         last = self.last_dts.get(stream.index)
         if last is not None and packet.dts < last + must_grow:
             self.moved += packet.dts < last
-            packet.dts = last + must_grow
+            # by half a packet, the source's times catch up; by less, an edit list can hide the first one
+            packet.dts = last + max(1, (packet.duration or 0) // 2) if must_grow else last
             packet.pts = None if packet.pts is None else max(packet.pts, packet.dts)
         self.last_dts[stream.index] = packet.dts
 

@@ -33,7 +33,7 @@ UNITS = {".ts": 188, ".vob": 2048}
 
 
 def noise(seed, seconds=3):
-    return f"-f lavfi -i anoisesrc=r=48000:d={seconds}:a=0.8:seed={seed},lowpass=1500"
+    return f"-f lavfi -i anoisesrc=r=48000:d={seconds}:a=0.8:seed={seed},lowpass=900,lowpass=900,volume=3"
 
 
 def draw_source(folder, draw):
@@ -86,6 +86,11 @@ def decode(path):
         samples = np.concatenate([one.to_ndarray()[0] for frame in [*own, None] for one in resampler.resample(frame)])
         tracks.append((own[0].time, samples))
     return times, tracks
+
+
+def list_codecs(path):
+    with av.open(str(path)) as container:
+        return [stream.codec_context.name for stream in container.streams.audio]
 
 
 def check_audio(source, result, start_s=None, end_s=None, sync_s=0.04):
@@ -174,7 +179,7 @@ def test_a_recording_that_begins_within_an_ac3_frame_keeps_its_audio(tmp_path, s
     source = tmp_path / "in.vob"
     source.write_bytes((tmp_path / "whole.vob").read_bytes()[2048 * sectors :])
     result = copy(source, tmp_path / "out.mp4", FAST, audio=codec, deinterlace="off")
-    assert result.verification.ok and any("becomes aac" in note for note in result.notes) == (codec == "aac")
+    assert result.verification.ok and list_codecs(result.target) == ["ac3" if codec == "copy" else codec]
     check_audio(source, result.target)
 
 
@@ -208,6 +213,5 @@ def test_a_track_is_converted_where_the_muxer_refuses_a_packet(tmp_path, number)
     source.write_bytes(source.read_bytes().replace(frame, bytes(len(frame))))
     result = copy(source, tmp_path / "out.mp4", FAST)
     assert result.verification.ok and not [note for note in result.notes if "damaged" in note]
-    with av.open(str(result.target)) as container:
-        assert [stream.codec_context.name for stream in container.streams.audio] == ["eac3", "aac"]
+    assert list_codecs(result.target) == ["eac3", "aac"]
     assert len(decode(result.target)[1][1][1]) / RATE == pytest.approx(60, abs=0.1)
