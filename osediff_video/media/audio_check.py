@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from osediff_video.media.audio_amount import MARGIN_S, Amount, TrackMeter, measure_tracks
 from osediff_video.media.audio_offset import audio_offset, part_offset
-from osediff_video.media.container import Reader, open_container, readable_packets
+from osediff_video.media.container import Reader, demux_over_damage, open_container, readable_packets
 from osediff_video.media.cut import Cut
 from osediff_video.media.stream_plan import StreamPlan
 from osediff_video.types import Jump
@@ -58,7 +58,7 @@ def check_audio(
     expected = measure_tracks(source, {plan.index: plan.action == "copy" for plan in plans}, cut, jumps, read)
     places = pair_tracks(target, expected)
     is_copied = {places[plan.index]: plan.action == "copy" for plan in plans if plan.index in places}
-    held = measure_tracks(target, is_copied, is_source=False)
+    held = measure_tracks(target, is_copied, read=demux_over_damage, is_source=False)
     checks = []
     for number, plan in enumerate(plans, 1):
         place, meter = places.get(plan.index), expected[plan.index]
