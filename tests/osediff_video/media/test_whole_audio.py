@@ -69,14 +69,17 @@ def draw_source(folder, draw):
     return path
 
 
-def decode(path):
+def decode(path, is_result=False):
     """Return the time of the first frame, and for each audio track the time of its first sample and all samples."""
     with av.open(str(path)) as container:
         video = next(one for one in container.streams.video if not one.disposition & one.disposition.attached_pic)
         frames = {stream.index: [] for stream in (video, *container.streams.audio)}
         for packet in container.demux(video, *container.streams.audio):
+            stream = packet.stream
+            if is_result and "mov" in container.format.name and packet.has_sidedata("skip_samples") and packet.pts > 0:
+                packet = av.Packet(bytes(packet))  # FFmpeg cuts a track's delay off its last packet
             try:
-                frames[packet.stream.index] += packet.decode()
+                frames[stream.index] += stream.codec_context.decode(packet)
             except av.InvalidDataError:  # the rest of a frame that was cut
                 continue
         times = [frame.time for frame in frames.pop(video.index)]
@@ -95,7 +98,7 @@ def list_codecs(path):
 
 def check_audio(source, result, start_s=None, end_s=None, sync_s=0.04):
     """Assert that each tenth of a second of each track is in the result, at its time."""
-    (source_times, before), (times, after) = decode(source), decode(result)
+    (source_times, before), (times, after) = decode(source), decode(result, is_result=True)
     first_s = next(time_s for time_s in source_times if time_s - source_times[0] >= (start_s or 0) - 1e-6)
     from_s = first_s + 0.15 if start_s else -np.inf  # a copy is cut at a packet
     until_s = source_times[0] + end_s - 0.15 if end_s else np.inf
