@@ -45,7 +45,7 @@ def draw_source(folder, draw):
     has_cover = kind not in UNITS and draw.random() < 0.7
     ffmpeg(folder, f"{VIDEO} -frames:v 1 cover.jpg")
     video = "-c:v mpeg2video -g 3" if kind == ".vob" else "-c:v libx264 -pix_fmt yuv420p -g 3"
-    inputs = [VIDEO, *(noise(number, draw.choice([2, 3, 4])) for number in range(len(codecs)))]
+    inputs = [VIDEO, *(noise(number, draw.choice([3, 3.5, 4])) for number in range(len(codecs)))]
     if kind == "mkvmerge":
         for number, codec in enumerate([video, *(f"-c:a {codec} -ac 2 -strict -2" for codec in codecs)]):
             ffmpeg(folder, f"{inputs[number]} {codec} {number}.{'mp4' if codec.startswith('-c:a aac') else 'mkv'}")
