@@ -30,4 +30,5 @@ def without_fragments(packets: Iterable[Packet]) -> Iterator[Packet]:
 
 def is_fragment(packet: Packet) -> bool:
     context = get_stream(packet).codec_context
-    return bool(context) and context.name in ("ac3", "eac3") and not any(word in bytes(packet) for word in SYNC_WORDS)
+    is_ac3 = context is not None and context.name in ("ac3", "eac3")
+    return is_ac3 and not any(word in bytes(packet) for word in SYNC_WORDS)
