@@ -141,7 +141,7 @@ def film_time() -> str:
 def tabulate_harm() -> str:
     """Gains over Lanczos on scenes that mislead the automatic controls."""
     body = [
-        [choice_name(row["method"], row["scale"]), f"{row['luma']['median']:+.2f}", f"{row['worst']:+.2f}"]
+        [choice_name(row["method"], row["scale"]), f"{row['luma']['median']:+.2f}", f"{row['worst']:+z.2f}"]
         for row in rows("harm")
     ]
     return table(["model", "median, dB", "worst scene, dB"], body)
