@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 import click
+from click.core import ParameterSource
 
 from cli.flags import flag
 from cli.help import MODEL, OUTPUT, UNCERTAINTY, command, option
@@ -22,8 +23,8 @@ from image_core.errors import OutputError
 from image_core.options.upscale import AsPublished, Draws, UpscaleOptions
 from osediff_video.files.suffixes import WRITABLE_IMAGES, is_image
 from osediff_video.files.target import check_image_target, check_parent
-from osediff_video.options.parsing import parse_size
 from osediff_video.options.video import VideoOptions
+from osediff_video.sources.names import resolved_label
 from osediff_video.workflow.batch.task import Task
 
 
@@ -53,6 +54,8 @@ from osediff_video.workflow.batch.task import Task
 @flag("strict")
 @on_done_option
 @size_options
+@flag("rotate", help="Turn the image clockwise by so many degrees, from how a viewer shows it.")
+@flag("crop", help="Part of the turned image to keep, such as 720x360+0+60; auto removes black bars.")
 @model_options
 @threads_option
 @option(
@@ -107,9 +110,14 @@ def read_image_settings(output: Path | None, values: dict[str, Any]) -> Task:
     """Return the options as a task without paths. Raises UsageError."""
     options = image_options(values)
     size = values["size"]
-    check_size(size)
     preset = preset_settings().get("from_preset")
-    video = VideoOptions(size=size, record=values["record"], strict=values["strict"], from_preset=preset)
+    if click.get_current_context().get_parameter_source("crop") == ParameterSource.DEFAULT_MAP:
+        values["crop"] = None  # that of a preset is for its videos
+    try:
+        named = {name: values[name] for name in ("size", "record", "strict", "rotate", "crop")}
+        video = VideoOptions(**named, from_preset=preset)
+    except ValueError as error:
+        raise click.UsageError(str(error)) from error
     task = Task(Path(), Path(), True, values["model"], options, video, overwrite=values["overwrite"])
     if not values["as_published"]:
         return task
@@ -129,7 +137,10 @@ def list_tasks(
     if settings.as_published:
         label = ""
         kind = "png"
-    pairs = [(path, image_target(path, output, label, several, below, kind)) for path, below in found]
+    pairs = [
+        (path, image_target(path, output, resolved_label(path, label, settings.video), several, below, kind))
+        for path, below in found
+    ]
     settings = replace(settings, creates_folder=several or is_folder, keeps_private=output is None)
     pairs = without_results(told_apart(pairs, "images"))
     return [replace(settings, source=path, target=target) for path, target in pairs]
@@ -154,14 +165,6 @@ def published_wish(
         given = "nothing" if output is None else f"{output}"
         raise click.UsageError(f"--as-published keeps names, as PNG: expected -o FOLDER for the results, got {given}")
     return wish
-
-
-def check_size(size: str | None) -> None:
-    """Refuse words that are no size. Raises UsageError."""
-    try:
-        parse_size(size or "100", 100, 100)
-    except ValueError as error:
-        raise click.UsageError(str(error)) from error
 
 
 def get_map_path(target: Path, uncertainty: Path, several: bool) -> Path:
@@ -194,9 +197,8 @@ def image_target(source: Path, output: Path | None, label: str, several: bool, b
     label: "x4" or "1080p", which the name ends in; "" keeps the source's name. kind: ending of the name.
     """
     from osediff_video.files.target import default_image_target
-    from osediff_video.sources.names import resolved_label
 
-    default = (default_image_target(source, resolved_label(source, label)) if label else source).with_suffix(f".{kind}")
+    default = (default_image_target(source, label) if label else source).with_suffix(f".{kind}")
     if output is None:
         return default
     return output / below / default.name if several or names_folder(output) else output

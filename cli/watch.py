@@ -97,7 +97,8 @@ def name_for_scale(source: Path, folder: Path, library: Library, settings: Task)
         return has_namesake(source, name_result)
 
     target = folder / name_result(source, resolved_label(source, label, None if is_image else settings.video))
-    task = replace(settings, source=source, target=target, is_image=is_image)
+    video = settings.video.without_crop if is_image else settings.video
+    task = replace(settings, source=source, target=target, is_image=is_image, video=video)
     if library.naming == "media-server" and not is_image:
         return name_version(task, folder, library.only_below, is_taken)
     return replace(task, target=add_source_suffix(source, target)) if is_taken(target) else task

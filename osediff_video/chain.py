@@ -31,6 +31,7 @@ from osediff_video.shots.prompts import ScenePrompts
 from osediff_video.shots.scenes import Scenes
 from osediff_video.stage import Stage
 from osediff_video.stages.clips import Clips
+from osediff_video.stages.correct import Correct
 from osediff_video.stages.deinterlace import Deinterlace, uses_network
 from osediff_video.stages.faces.build import build_image_faces, build_video_faces
 from osediff_video.stages.film.build import build_film_repairs
@@ -89,7 +90,7 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
     motion = Motion(source, stages, estimator, is_recurrent, reuses, find_pace(stages), repairs_film=any(film))
     return [
         *build_deinterlace(plan, model),  # a network fills the missing lines of fields
-        *build_corrections(plan, scenes),  # dot crawl, chroma delay and fading
+        *build_corrections(plan, scenes),  # dot crawl, chroma delay, fading, brightness and colour
         *([Pictures(source.frame_rate)] if film or options.interpolates else []),  # which frames show the same picture
         *([Timing(options, plan.source)] if options.interpolates else []),  # which pictures move on, and when
         motion,  # flow, its confidence and duplicate frames, as far as the later stages need them
@@ -114,6 +115,7 @@ def build_corrections(plan: VideoPlan, scenes: SceneOverrides) -> list[Stage]:
         build_per_scene(scenes, "dedot", lambda _: Dedot(frames_per_source_frame)),
         build_chroma_shift(plan, scenes.usual.upscaler.report),
         RestoreColor() if scenes.restores_color else None,
+        Correct(scenes) if scenes.corrects_picture else None,
     ]
     return [stage for stage in stages if stage]
 

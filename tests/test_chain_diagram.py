@@ -49,7 +49,9 @@ def test_the_stages_without_brackets_are_the_default_chain(name_stages):
 )
 def test_the_diagram_has_the_order_of_the_longest_chains(name_stages, monkeypatch, generative, temporal, others):
     monkeypatch.setattr(faces, "load_models", lambda *_: (None, None))
-    model = load_upscaler("lite", UpscaleOptions(strength=0.5, restore_color=1, faces="auto"), device="cpu")
+    model = load_upscaler(
+        "lite", UpscaleOptions(strength=0.5, restore_color=1, brightness=1, faces="auto"), device="cpu"
+    )
     model.prefilter = load_upscaler("none", UpscaleOptions(scale=1))
     model.generative = generative
     options = VideoOptions(

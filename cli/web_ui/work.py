@@ -86,7 +86,8 @@ def build_task(request: Request, model: str | Upscaler | None = None) -> Task:
     model = model or request.model
     options = request.image_options() if isinstance(model, str) else model.options
     paths = Path(request.source), Path(request.target)
-    task = Task(*paths, request.is_image, model, options, request.video_options(), request.encoding())
+    video = request.video_options().without_crop if request.is_image else request.video_options()
+    task = Task(*paths, request.is_image, model, options, video, request.encoding())
     return replace(task, planned_s=request.seconds, keeps_private=request.keeps_private)
 
 

@@ -52,7 +52,8 @@ class OptionSpec:
     images: it applies to single images too.
     needs: what it needs of a model; the first that is not met decides.
     diffusion: it is a setting of the model, and only diffusion models have it.
-    stage, uses_cuts: what the stage does that it turns on, and whether that stage has to know the scene changes.
+    stage, uses_cuts: what the stage does that it turns on, and whether that stage has to know the scene changes; of
+        a number that may be auto, only auto does.
     ignored_if: it has no effect when one of these options has that value.
     in_presets, per_scene: a preset may set it; a `--shots` file may set it.
     recorded: it decides the result, so a job resumes only with the same value.

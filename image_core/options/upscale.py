@@ -173,6 +173,20 @@ class UpscaleOptions:
         False, help="Apply --restore-color also to pictures that do not look faded, such as sepia or lamplight.",
         label="Force colour restoration", group=RESTORATION, rare=True, per_scene=True, ignored_if={"restore_color": 0},
     )
+    brightness: Control = option(
+        0.0, help="Brighten or darken the source, in stops: 1 doubles the light. Black and white stay. auto lifts each "
+        "scene that is dark.", range=(-3, 3), short_help=True, per_scene=True,
+        stage="correct the brightness", uses_cuts=True,
+    )
+    white_balance: Control = option(
+        0.0, help="Make the source cooler or warmer, in stops of red against blue: about -1 takes the yellow out of "
+        "lamplight. auto removes the colour cast of each scene.", range=(-3, 3), short_help=True, per_scene=True,
+        stage="correct the white balance", uses_cuts=True,
+    )
+    saturation: float = option(
+        1.0, help="Multiply the saturation of the source; 0 is black and white.", range=(0, 3), per_scene=True,
+        stage="change the saturation",
+    )
     # fmt: on
 
     def __post_init__(self) -> None:
@@ -197,6 +211,16 @@ class UpscaleOptions:
     def base_strength(self) -> float:
         """Return the strength as a number: 1 for auto, which only the video of a cascade lowers later."""
         return 1.0 if self.strength == "auto" else self.strength
+
+    @property
+    def corrects_picture(self) -> bool:
+        """Return whether `brightness`, `white_balance` or `saturation` is set."""
+        return bool(self.brightness or self.white_balance) or self.saturation != 1
+
+    @property
+    def measures_light(self) -> bool:
+        """Return whether `brightness` or `white_balance` is auto."""
+        return "auto" in (self.brightness, self.white_balance)
 
     @property
     def runs_unet(self) -> bool:

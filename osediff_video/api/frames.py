@@ -39,8 +39,7 @@ from osediff_video.planning.output_format import video_size
 from osediff_video.planning.plan import VideoPlan, deciding_factor, plan_pipe
 from osediff_video.prefetch import run_in_step
 from osediff_video.sources.arrays import ArraySource
-from osediff_video.sources.aspect import with_aspect
-from osediff_video.sources.cropping import cropped_images
+from osediff_video.sources.cropping import framed_images
 from osediff_video.stage import Stage, checked_stages, compute_output_format
 
 if TYPE_CHECKING:
@@ -142,8 +141,7 @@ def check_settings(frames: object, video: VideoOptions, fps: Fraction | float | 
 
 def plan_frames(arrays: ArraySource, scale: float, video: VideoOptions, stages: tuple[Stage, ...]) -> VideoPlan:
     """Plan as for a pipe, which comes once too. What it would encode is not used."""
-    arrays.info = with_aspect(arrays.info, None if video.aspect == AUTO_ASPECT else video.aspect)
-    source = cropped_images(arrays, video.crop)
+    source = framed_images(arrays, replace(video, aspect=None) if video.aspect == AUTO_ASPECT else video)
     as_images = Order(PIPE, Path(), scale, options=replace(video, auto_size=False))
     height, width = video_size(source.info, as_images)  # with square pixels, since an array has no tag
     order = Order(PIPE, PIPE, scale, options=replace(video, pipe_format="y4m"), stages=stages)

@@ -23,6 +23,7 @@ from osediff_video.job.log import log_plan
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.output_format import output_size
 from osediff_video.sources.av_frames import AvFormat, Time
+from osediff_video.sources.still_image import frame_image
 from osediff_video.stage import Stage
 from osediff_video.types import Frame
 
@@ -71,7 +72,7 @@ class HeldImageJob:
         results = []
         for number, image in enumerate(images):
             self.count_image(number, len(images))
-            file = take_image(image, NAME)
+            file = frame_image(take_image(image, NAME), self.options, NAME)
             model = model or self.prepare_model(file)
             results.append(give_image(self.restore(model, file, find_gpu(image)), image))
         return results
@@ -79,7 +80,7 @@ class HeldImageJob:
     def upscale_av_frame(self, source: VideoFrame) -> VideoFrame:
         form = AvFormat(source)
         frame = form.take(source)
-        file = ImageFile(frame.image, frame.alpha)
+        file = frame_image(ImageFile(frame.image, frame.alpha), self.options, NAME)
         result = self.restore(self.prepare_model(file), file)
         return form.give(Frame(result.image, alpha=result.alpha), Time.from_frame(source))
 
@@ -88,7 +89,7 @@ class HeldImageJob:
         from osediff_video.images.encoded import choose_suffix, encode_result, read_encoded
         from osediff_video.images.restore import check_nothing_is_lost, check_size_fits
 
-        file = read_encoded(data, NAME)
+        file = frame_image(read_encoded(data, NAME), self.options, NAME)
         target = Path("result").with_suffix(choose_suffix(data))
         if self.options.strict:
             check_nothing_is_lost(file, target, self.as_published is not None)

@@ -58,6 +58,8 @@ class ImageSettings(TypedDict, total=False):
     stages: Sequence[Stage]
     strict: bool
     preset: AnyPath | None
+    rotate: int | None
+    crop: str | None
     progress: Callable[[float], None] | None
 
 
@@ -108,6 +110,8 @@ def upscale_image(
     strict: bool = False,
     preset: AnyPath | None = None,
     progress: Callable[[float], None] | None = None,
+    rotate: int | None = None,
+    crop: str | None = None,
 ) -> Any:
     """Upscale one image, or each of a batch, and return the same kind of object.
 
@@ -118,6 +122,7 @@ def upscale_image(
     strict: refuse a file of which something would be lost.
     preset: as in `upscale`; its model and its settings for images apply.
     progress: called with the finished share, 0 to 1. An exception that it raises cancels the work.
+    rotate, crop: as in `VideoOptions`.
     model, scale, size, overwrite, options, device, precision, engine, report, stages: as in `upscale`.
 
     Returns for bytes the bytes of a file in the same format (PNG for GIF or HEIC), and for an open file a `BytesIO`.
@@ -128,10 +133,10 @@ def upscale_image(
     backend = Backend(device, precision, engine).beside(source)
     tell = choose_report(model, report)
     model, options = adopt_module(model, options, backend, tell)
-    video = VideoOptions(size=size, record=record, strict=strict)
+    video = VideoOptions(size=size, record=record, strict=strict, rotate=rotate, crop=crop)
     if preset is not None:
         model, options, applied, _ = apply_preset(preset, Arguments(model, options, video, Encoding()), scale)
-        video = replace(video, size=applied.size, from_preset=applied.from_preset)
+        video = replace(video, size=applied.size, rotate=applied.rotate, from_preset=applied.from_preset)
     elif scale is None and size is None:
         note_default_scale(model, options, report)
     settings = complete_options(model, scale, options)
@@ -156,7 +161,7 @@ def upscale_image(
         else:
             from osediff_video.run.image import run_image  # videos do not need it
 
-            label = resolved_label(origin, video.size or f"x{settings.scale:g}")
+            label = resolved_label(origin, video.size or f"x{settings.scale:g}", video)
             result = default_image_target(origin, label) if target is None else as_path(target, "target")
             order = Order(origin, result, settings.scale, options=video, overwrite=overwrite, stages=stages)
             for note in run_image(replace(order, keeps_private=target is None), load_model, as_published).notes:

@@ -11,12 +11,14 @@ from image_core.arrays.placement import Device, move, to_host
 from image_core.device.free_memory import free_ram
 from image_core.errors import NotFiniteError, OutputError
 from image_core.images import ImageArray, factor_between, scaled_size, with_depth
-from image_core.options.upscale import AsPublished
+from image_core.options.upscale import AsPublished, UpscaleOptions
 from image_core.reporting.remarks import Remark
 from image_core.upscalers.interface import Size, Upscaler
 from osediff_video.color.brightness import keep_brightness
+from osediff_video.color.correction import NO_CORRECTION, apply_correction, choose_correction, describe_measured
 from osediff_video.color.curves import HARDLY, apply_curves
 from osediff_video.color.fading import find_obstacle, fit_curves, sample_tones
+from osediff_video.color.lighting import measure_correction
 from osediff_video.images.alpha import upscale_alpha
 from osediff_video.images.edges import hides_picture
 from osediff_video.images.grey import keep_grey
@@ -83,7 +85,7 @@ def restore_file(
         options = upscaler.options
 
         def upscale(image: ImageArray) -> tuple[ImageArray, list[str]]:
-            source, notes = restore_color(image, options.restore_color, file.alpha, options.force_color)
+            source, notes = correct_image(image, options, file.alpha)
             upscaled = filter_image(source, upscale_in_parts(upscaler, source, size, device), stages)
             return upscaled if file.is_grey else keep_grey(source, upscaled), notes  # grey is written as one channel
 
@@ -99,6 +101,15 @@ def restore_file(
         return replace(result, record=Record(text, is_generated) if text else None), notes
     except NotFiniteError as error:
         raise NotFiniteError(error.index, where) from error
+
+
+def correct_image(image: ImageArray, options: UpscaleOptions, alpha: Plane | None) -> tuple[ImageArray, list[str]]:
+    """Return the source with the corrections of its colours that precede the model, and notes."""
+    image, notes = restore_color(image, options.restore_color, alpha, options.force_color)
+    measured = measure_correction(sample_tones(image, alpha)) if options.measures_light else NO_CORRECTION
+    if (correction := choose_correction(options, measured)) != NO_CORRECTION:
+        image = with_depth(apply_correction(image, correction), image.dtype)
+    return image, [*notes, *describe_measured(options, measured)]
 
 
 def restore_color(

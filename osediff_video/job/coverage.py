@@ -15,7 +15,7 @@ from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.writing.segment import Segment
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.sources.animation import AnimationSource
-from osediff_video.sources.cropping import CroppedSource
+from osediff_video.sources.cropping import FramedSource
 from osediff_video.sources.folder import FolderSource, is_sequence
 from osediff_video.stage import compute_output_format
 from osediff_video.types import Faults
@@ -44,7 +44,7 @@ class Gap:
 
 def read_source_times(plan: VideoPlan, until_s: float = math.inf) -> PacketTimes:
     """Return the times of the source's frames; none of a pipe or a comparison. Raises MediaError."""
-    source = plan.source.whole if isinstance(plan.source, CroppedSource) else plan.source
+    source = plan.source.whole if isinstance(plan.source, FramedSource) else plan.source
     if isinstance(source, FolderSource):
         numbers = range(source.first, source.first + len(source.paths))
         return PacketTimes(frames=[float(number * source.info.time_base) for number in numbers])

@@ -154,7 +154,7 @@ def gather_companions(
     companions = Companions(plan.target, plan.path)
     with doing("writing what goes beside the result"):
         if plan.copies_companions:
-            companions.follow(part, cut.since(plan.info.zero_s), folder, plan.options.strict)
+            companions.follow(part, cut.since(plan.info.zero_s), plan.options, folder)
         files = extract_streams(plan.path, streams, cut, jumps, folder)
         has_captions = CAPTIONS in plan.info.extras and not holds_captions(plan.encoder.codec, plan.suffix)
         if has_captions and isinstance(plan.source, VideoSource):

@@ -342,6 +342,15 @@ def orientation_of(matrix: tuple[int, ...]) -> Orientation:
     return Orientation(True, c < 0, b < 0)
 
 
+def matrix_of(orientation: Orientation) -> tuple[int, ...] | None:
+    """Do the opposite of `orientation_of`; None for upright."""
+    if orientation == UPRIGHT:
+        return None
+    x = -ONE if orientation.mirror_x else ONE
+    y = -ONE if orientation.mirror_y else ONE
+    return (0, y, 0, x, 0, 0, 0, 0, 1 << 30) if orientation.transpose else (x, 0, 0, 0, y, 0, 0, 0, 1 << 30)
+
+
 def light_of(frame: VideoFrame) -> Light:
     """Return a frame's HDR10 metadata in the units of x265: 0.00002 for chromaticity, 0.0001 cd/m2 for luminance."""
     mastering = content = None

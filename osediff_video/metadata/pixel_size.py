@@ -66,6 +66,15 @@ def resize_pixels(block: TiffBlock, factors: tuple[float, float]) -> None:
     patch_description(block, factors)
 
 
+def remove_georeference(block: TiffBlock) -> bool:
+    """Remove the tags that place pixels on a map, and return whether there were any."""
+    entries = block.list_entries("main")
+    kept = [entry for entry in entries if entry.tag not in (PIXEL_SCALE, TIE_POINTS, TRANSFORMATION, RPC)]
+    if len(kept) < len(entries):
+        block.keep_entries("main", kept)
+    return len(kept) < len(entries)
+
+
 def patch_doubles(block: TiffBlock, tag: int, group: int, change: Callable[[Doubles], None]) -> None:
     """Change the numbers of a tag that holds groups of so many. Only tie points come in several."""
     entry = block.find("main", tag)

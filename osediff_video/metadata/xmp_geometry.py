@@ -60,6 +60,20 @@ def turn_xmp(xmp: bytes, turn: Orientation, stored: tuple[int, int]) -> bytes:
     return names.remove(xmp, "xmp:Thumbnails")
 
 
+@in_any_encoding
+def remove_regions(xmp: bytes) -> bytes:
+    """Return the packet without the places of faces and objects. Keywords with the same names stay."""
+    names = Names(xmp)
+    for name in (*(f"{prefix}:Regions" for prefix in REGION_LISTS), "MPReg:Rectangle", "Iptc4xmpExt:RegionBoundary"):
+        xmp = names.remove(xmp, name)
+    return xmp
+
+
+@in_any_encoding
+def remove_panorama(xmp: bytes) -> bytes:
+    return Names(xmp).remove(xmp, r"GPano:\w+")
+
+
 def turn_box(box: Box, turn: Orientation, extent: Size = (1, 1), is_centred: bool = False) -> Box:
     """Return a box on the upright image. extent: of the stored image. is_centred: x and y are not its corner."""
     x, y, width, height = box

@@ -85,6 +85,14 @@ def parse_crop(words: str, others: str = "") -> tuple[int, int, int, int]:
     return left, top, wide, high
 
 
+def parse_rotation(words: str) -> str | None:
+    """Return "90", "180" or "270" degrees clockwise, or None for 0; -90 is 270. Raises ValueError."""
+    if not (match := re.fullmatch(r"([-+]?(?:0|90|180|270|360))(?:\.0*)?°?", words.strip())):
+        raise ValueError(f"rotate must be 90, 180 or 270 degrees clockwise, got {words[:40]!r}")
+    degrees = int(match[1]) % 360
+    return str(degrees) if degrees else None
+
+
 def parse_aspect(words: str) -> str:
     """Return "auto", or an aspect ratio in one spelling: 4/3, 4x3 and 1.33 are all "4:3". Raises ValueError."""
     return AUTO_ASPECT if words.strip().lower() == AUTO_ASPECT else aspect_words(aspect_ratio(words))

@@ -22,4 +22,12 @@ STAGE_OPTIONS = [spec for spec in specs_of(VideoOptions) + specs_of(UpscaleOptio
 def list_stage_options(*settings: UpscaleOptions | VideoOptions) -> list[OptionSpec]:
     """Return the options that turn on a stage in these settings."""
     values = {name: value for one in settings for name, value in vars(one).items()}
-    return [spec for spec in STAGE_OPTIONS if values.get(spec.name)]
+    changed = (spec for spec in STAGE_OPTIONS if values.get(spec.name, spec.default) != spec.default)
+    return [spec for spec in changed if values[spec.name] or spec.default]  # 0 is off, unless the default is more
+
+
+def list_scene_options(*settings: UpscaleOptions | VideoOptions) -> list[OptionSpec]:
+    """Return those of them whose stage has to know the scene changes."""
+    values = {name: value for one in settings for name, value in vars(one).items()}
+    fixed = {spec.name for spec in STAGE_OPTIONS if spec.auto and isinstance(values.get(spec.name), int | float)}
+    return [spec for spec in list_stage_options(*settings) if spec.uses_cuts and spec.name not in fixed]

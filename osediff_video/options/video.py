@@ -3,7 +3,7 @@
 # ruff: noqa: RUF009 - `option` returns a field
 
 import math
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from typing import Literal
 
@@ -12,6 +12,7 @@ from image_core.options.arguments import AnyPath, Converted
 from image_core.options.spec import (
     ENCODING,
     OUTPUT,
+    PICTURE,
     READING,
     RESTORATION,
     SIZE,
@@ -30,6 +31,7 @@ from osediff_video.options.parsing import (
     parse_crop,
     parse_interpolation,
     parse_rate,
+    parse_rotation,
     parse_size,
     parse_slowdown,
     parse_time,
@@ -248,7 +250,31 @@ class VideoOptions:
         15.0, help="The most that --stabilize zooms in, in percent. Shake that needs more is reduced, not removed.",
         range=(1, 15), metavar="PERCENT", group=RESTORATION, rare=True, ignored_if={"stabilize": False},
     )
+    rotate: Converted[str | None, int] = option(
+        None, help="Turn the picture clockwise by so many degrees, from how a player shows it. --crop and --aspect "
+        "describe the turned picture.", unset="off", metavar="90|180|270", choices=("90", "180", "270", "none"),
+        convert=parse_rotation, group=PICTURE, short_help=True, images=True,
+    )
+    input_matrix: Literal["auto", "bt601", "bt709", "bt2020"] = option(
+        "auto", help="Colour matrix of a video whose tag is wrong, so that reds and greens look off.",
+        group=READING, rare=True,
+    )
+    input_range: Literal["auto", "limited", "full"] = option(
+        "auto", help="Range of a video whose tag is wrong: limited if it looks washed out, full if its shadows and "
+        "highlights are cut off.", group=READING, rare=True,
+    )
     # fmt: on
+
+    @property
+    def framing(self) -> VideoOptions:
+        """Return only the options that decide what the frames of a source show."""
+        names = "rotate", "crop", "aspect", "input_matrix", "input_range"
+        return VideoOptions(deinterlace="off", **{name: getattr(self, name) for name in names})
+
+    @property
+    def without_crop(self) -> VideoOptions:
+        """Return the options for an image among videos, whose crop is not meant for it."""
+        return replace(self, crop=None) if self.crop else self
 
     @property
     def slowdown(self) -> Fraction:

@@ -1,13 +1,16 @@
-"""Mark each frame with the curves that undo the fading of its scene."""
+"""Mark each frame with the curves that undo the fading of its scene, and with the light that was measured in it."""
 
 import math
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 from itertools import pairwise
 
+from image_core.options.upscale import UpscaleOptions
 from osediff_video.color.brightness import keep_brightness
+from osediff_video.color.correction import describe_measured
 from osediff_video.color.curves import HARDLY, Curves
 from osediff_video.color.fading import Tones, pool_tones, sample_tones
+from osediff_video.color.lighting import measure_correction
 from osediff_video.color.reel import Reel
 from osediff_video.job.folder import Job
 from osediff_video.pipeline.lookahead import Lookahead
@@ -58,10 +61,20 @@ class FadingTracker:
         return stored.get(segment)
 
     def choose_curves(self, opening: Sequence[Frame]) -> Curves:
-        options = self.scenes.at(opening[0]).upscaler.options
-        tones = sample_opening(opening, self.reel.usual)
+        options = self.scenes.get_scene(opening[0]).upscaler.options
+        tones = sample_opening(opening, self.reel.usual if options.restore_color else None)
+        curves = self.undo_fading(tones, options) if options.restore_color else Curves()
+        if not options.measures_light:
+            return curves
+        measured = measure_correction(Tones(curves.map_colors(tones.pixels)))
+        if opening[0].index == 0:
+            for line in describe_measured(options, measured, " in the first scene"):
+                self.scenes.usual.upscaler.report(line)
+        return curves._replace(measured=measured)
+
+    def undo_fading(self, tones: Tones, options: UpscaleOptions) -> Curves:
         curves = keep_brightness(self.reel.choose_curves(tones, options.force_color), tones)
-        is_declined = options.restore_color and curves.amount < HARDLY and not options.force_color
+        is_declined = curves.amount < HARDLY and not options.force_color
         if is_declined and not tones.is_flat and not self.has_reported:
             self.has_reported = True
             self.scenes.usual.upscaler.report(
@@ -84,5 +97,5 @@ def sample_opening(frames: Sequence[Frame], usual: Curves | None) -> Tones:
 
 
 def create_fading_tracker(plan: VideoPlan, scenes: SceneOverrides, job: Job | None = None) -> FadingTracker | None:
-    """Return the tracker if any scene has `restore_color`."""
-    return FadingTracker(plan, scenes, job) if scenes.restores_color else None
+    """Return the tracker if any scene has `restore_color`, or an automatic brightness or white balance."""
+    return FadingTracker(plan, scenes, job) if scenes.restores_color or scenes.measures_light else None

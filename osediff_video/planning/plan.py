@@ -35,7 +35,7 @@ from osediff_video.planning.output_format import after_stages, get_format, get_s
 from osediff_video.planning.waits import Waits
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.background import plan_background
-from osediff_video.sources.cropping import CroppedSource
+from osediff_video.sources.cropping import FramedSource
 from osediff_video.sources.detected import Detected
 from osediff_video.sources.open import open_source
 from osediff_video.stage import Format, Stage
@@ -298,7 +298,7 @@ def list_guards(plan: VideoPlan) -> list[Path]:
 
 def is_video(path: Path, opened: Source) -> bool:
     """Return whether there are other streams to carry over."""
-    return path.is_file() and not isinstance(opened, AnimationSource | CroppedSource)
+    return path.is_file() and not isinstance(opened, AnimationSource | FramedSource)
 
 
 def plan_pipe(source: Source, order: Order, height: int, width: int, notes: Sequence[str] = ()) -> VideoPlan:

@@ -13,7 +13,7 @@ from image_core.options.capabilities import Capabilities
 from image_core.options.controls import given_controls
 from image_core.options.objections import Objection, judge_backend, judge_need, judge_options
 from image_core.options.upscale import Engine, Precision, UpscaleOptions
-from osediff_video.options.specs import list_stage_options
+from osediff_video.options.specs import list_scene_options
 from osediff_video.options.video import VideoOptions
 from osediff_video.shots.cuts import read_cut_list
 from osediff_video.shots.shot_list import read_shot_list
@@ -60,13 +60,13 @@ def judge_video(model: Capabilities, options: UpscaleOptions, video: VideoOption
     if model.reads_clips and model.has_first_stage:
         reason = f"{model.name} restores a video by itself; leave out --prefilter {options.prefilter}"
         yield Objection("prefilter", "--prefilter", reason, CheckpointError)
-    for spec in list_stage_options(options) if video.realtime else ():
+    for spec in list_scene_options(options) if video.realtime else ():
         reason = f"--realtime cannot wait for the later frames that {spec.flag} needs"
         yield Objection(spec.name, spec.flag, reason, MediaError)
     if video.fuse and model.has_latent:
         model = replace(model, has_first_stage=True)  # which --fuse puts before it
     yield from judge_options(model, video)
-    has_stage_per_scene = any(spec.uses_cuts for spec in list_stage_options(options, video))
+    has_stage_per_scene = bool(list_scene_options(options, video))
     is_per_scene = has_stage_per_scene or video.shots or options.color_fix == "adain" or model.generative
     if video.cuts != "auto" and video.temporal == "off" and not is_per_scene:
         yield Objection("cuts", "--cuts", "--temporal is off")

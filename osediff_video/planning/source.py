@@ -16,16 +16,18 @@ from osediff_video.types import UPRIGHT
 
 ALWAYS_SDR = (b"\xff\xd8", b"II", b"MM")
 """How JPEG and TIFF begin. A folder of them is planned without decoding."""
+FOR_SDR_ONLY = ("faces", "restore_color", "brightness", "white_balance", "saturation")
 FOR_SDR = "{source}: {flag} is for SDR pictures, and this is HDR; leave it out"
 
 
 def find_sdr_flag(options: UpscaleOptions, video: VideoOptions | None) -> str | None:
     """Return a given option that is made for SDR, also one of a scene. Raises as `read_shot_list`."""
-    if options.faces:
-        return "--faces"
     shots = read_shot_list(Path(video.shots)) if video and video.shots else ()
-    restores_color = options.restore_color or any(shot.given.get("restore_color") for shot in shots)
-    return "--restore-color" if restores_color else None
+    for values in (vars(options), *(shot.given for shot in shots)):
+        for name in FOR_SDR_ONLY:
+            if name in values and values[name] != getattr(UpscaleOptions, name):
+                return f"--{name.replace('_', '-')}"
+    return None
 
 
 def judge_source(

@@ -17,7 +17,7 @@ from image_core.reporting.activity import announce, doing
 from image_core.upscalers.auto import AutoUpscaler
 from image_core.upscalers.interface import Size, Upscaler
 from osediff_video.files.target import check_image_target
-from osediff_video.images.image_file import ImageFile, read_image, read_pages
+from osediff_video.images.image_file import ImageFile, read_pages
 from osediff_video.images.metadata import TIFF
 from osediff_video.images.restore import check_nothing_is_lost, check_size_fits
 from osediff_video.job.companions.placing import Companions
@@ -32,6 +32,7 @@ from osediff_video.planning.output_format import output_size
 from osediff_video.planning.presets import read_preset
 from osediff_video.run.image_job import ImageJob
 from osediff_video.sources.identity import hash_files
+from osediff_video.sources.still_image import frame_image, read_source_image
 
 DEFAULTS = UpscaleOptions()
 
@@ -61,7 +62,7 @@ def run_image(
     overwrite = order.overwrite or earlier is not None
     check_image_target(source, target, overwrite)
     content = describe_source([source], hash_files([source]))
-    file = read_image(source)
+    file = read_source_image(source, order.options)
     if order.options.strict:
         check_nothing_is_lost(file, target, as_published is not None)
     source_size = file.image.shape[0], file.image.shape[1]
@@ -80,7 +81,8 @@ def run_image(
     with tempfile.TemporaryDirectory() as scratch:
         work = ImageJob(replace(order, overwrite=overwrite), model, as_published, record, companions, Path(scratch))
         result = work.upscale(file)
-        pages = map(work.upscale, read_pages(source, file.pages)) if file.pages else None
+        framed = (frame_image(page, order.options, source) for page in read_pages(source, file.pages))
+        pages = map(work.upscale, framed) if file.pages else None
         if pages is not None and target.suffix.lower() not in TIFF:
             work.write_pages(pages)
             pages = None
@@ -118,6 +120,7 @@ def hash_settings(order: Order, upscaler: Upscaler, as_published: AsPublished | 
     usual = vars(base) | {"strength": base.base_strength}  # for an image, auto is 1
     options = vars(upscaler.options) | {"batch": None, "strength": upscaler.options.base_strength}
     asked = {name: value for name, value in options.items() if value != usual[name]}
+    asked |= {name: value for name in ("rotate", "crop") if (value := getattr(order.options, name))}
     model = bundled_names(upscaler)[:1] or upscaler.identity
     text = json.dumps([asked, preset, order.options.size, order.options.record, model], sort_keys=True)
     return hashlib.sha256(text.encode()).hexdigest()[:16]

@@ -71,7 +71,7 @@ class ImageJob:
                 )
             self.notes += copy_date(order.source, part) if order.options.keep_date else []
             if companions and order.copies_companions:
-                companions.follow(part, WHOLE, self.scratch, order.options.strict)
+                companions.follow(part, WHOLE, order.options, self.scratch)
             notes = list(dict.fromkeys(self.notes))
             self.notes += place_result(
                 part, target, self.record, overwrite=overwrite, notes=notes, complete=complete, companions=companions
@@ -96,7 +96,7 @@ class ImageJob:
         order = self.order
         suffix = ".gif" if order.source.suffix.lower() == ".gif" else ".mkv"
         target = order.target.with_name(f"{order.target.stem}.animation{suffix}")
-        options = VideoOptions(size=order.options.size, record=order.options.record)
+        options = VideoOptions(**{name: getattr(order.options, name) for name in ("size", "record", "rotate", "crop")})
         video = replace(order, target=target, options=options, copies_companions=False)
         require_verified(run_video(video, lambda _: self.model))
         self.companions.add(target, f".animation{suffix}")

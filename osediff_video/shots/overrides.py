@@ -6,8 +6,9 @@ from typing import Literal
 from image_core.options.controls import CALIBRATIONS, Controls
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.restored import get_first_stage
+from osediff_video.color.correction import Correction, choose_correction
 from osediff_video.color.curves import Curves
-from osediff_video.options.specs import list_stage_options
+from osediff_video.options.specs import list_scene_options
 from osediff_video.options.video import VideoOptions
 from osediff_video.shots.shot_list import ShotSettings
 from osediff_video.types import Frame
@@ -60,21 +61,35 @@ class SceneOverrides:
         return any(scene.upscaler.options.restore_color for scene in (self.usual, *self.own))
 
     @property
+    def corrects_picture(self) -> bool:
+        return any(scene.upscaler.options.corrects_picture for scene in (self.usual, *self.own))
+
+    @property
+    def measures_light(self) -> bool:
+        return any(scene.upscaler.options.measures_light for scene in (self.usual, *self.own))
+
+    @property
     def needs_cuts(self) -> bool:
         """Return whether some scene has a stage that must not reach across a scene change."""
-        scenes = (self.usual, *self.own)
-        return any(spec.uses_cuts for one in scenes for spec in list_stage_options(one.upscaler.options, one.options))
+        return any(list_scene_options(scene.upscaler.options, scene.options) for scene in (self.usual, *self.own))
+
+    def get_scene(self, frame: Frame) -> Settings:
+        return self.usual if frame.settings_index is None or not self.own else self.own[frame.settings_index]
+
+    def get_correction(self, frame: Frame) -> Correction:
+        return choose_correction(self.get_scene(frame).upscaler.options, frame.side.get(Curves, Curves()).measured)
 
     def at(self, frame: Frame) -> Settings:
-        scene = self.usual if frame.settings_index is None or not self.own else self.own[frame.settings_index]
+        scene = self.get_scene(frame)
         if not scene.upscaler.estimator:
             return scene
-        return replace(scene, upscaler=scene.upscaler.for_damage(get_damage(frame)))
+        return replace(scene, upscaler=scene.upscaler.for_damage(get_damage(frame, self.get_correction(frame))))
 
 
-def get_damage(frame: Frame) -> Controls | None:
-    """Return the damage that the model sees: `--restore-color` amplifies noise. A clean source stays clean."""
+def get_damage(frame: Frame, correction: Correction) -> Controls | None:
+    """Return the damage that the model sees: more contrast amplifies noise. A clean source stays clean."""
     damage = frame.damage
-    if damage is None or Curves not in frame.side or CALIBRATIONS["x2"].is_clean(damage):
+    gain = frame.side.get(Curves, Curves()).gain * correction.noise_gain
+    if damage is None or gain == 1 or CALIBRATIONS["x2"].is_clean(damage):
         return damage
-    return damage._replace(denoise=min(1, round(damage.denoise * frame.side[Curves].gain, 2)))
+    return damage._replace(denoise=min(1, round(damage.denoise * gain, 2)))

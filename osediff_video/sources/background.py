@@ -16,7 +16,7 @@ from osediff_video.media.reading.glimpse import glimpse
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.sources.animation import AnimationSource
-from osediff_video.sources.cropping import CroppedSource
+from osediff_video.sources.cropping import FramedSource
 from osediff_video.sources.folder import FolderSource
 from osediff_video.types import Frame, Source
 
@@ -43,7 +43,7 @@ def plan_background(encoder: EncoderPlan, source: Source, suffix: str) -> Encode
 
 def find_background(source: Source) -> Background | None:
     """Return the background; grey, on which white and black both show, where the picture is unknown."""
-    source = source.whole if isinstance(source, CroppedSource) else source
+    source = source.whole if isinstance(source, FramedSource) else source
     info = source.info
     if info.path == PIPE:
         return GREY

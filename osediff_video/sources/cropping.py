@@ -2,17 +2,23 @@
 
 import itertools
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import lru_cache
+from pathlib import Path
 
 from image_core.errors import MediaError
 from image_core.images import to_eight_bit
 from osediff_video.files.suffixes import PIPE
 from osediff_video.media.reading.bars import Luma, find_bars, sample_frames
 from osediff_video.options.parsing import AUTO_CROP, parse_crop
+from osediff_video.options.video import VideoOptions
+from osediff_video.sources.aspect import with_aspect
+from osediff_video.sources.corrections import rotated_info
 from osediff_video.sources.detected import Detected
 from osediff_video.types import Bookmark, Crop, Faults, Frame, Jump, Planes, Remark, Source, VideoInfo, Window
+from osediff_video.types.frame import Samples
+from osediff_video.types.geometry import ROTATIONS, UNCROPPED, Orientation
 
 LEAST_BAR_SHARE = 0.05
 """Narrower bars are not worth a suggestion."""
@@ -29,21 +35,24 @@ def choose_window(
     if crop is None:
         return None
     if crop != AUTO_CROP:
-        left, top, wide, high = parse_crop(crop)
-        margins = Crop(left, top, info.width - left - wide, info.height - top - high)
-        if min(margins.right, margins.bottom) < 0:
-            raise MediaError(f"{info.path}: the crop {crop} reaches beyond the frame of {info.width}x{info.height}")
-    elif info.path == PIPE:
+        return parse_window(crop, info.width, info.height, info.path)
+    if info.path == PIPE:
         raise MediaError("--crop auto has to look through a file first; for a pipe, give the part as WxH+X+Y")
-    elif detected and detected.window is None:
+    if detected and detected.window is None:
         return None
-    elif detected and detected.window and (detected.window.width, detected.window.height) == (info.width, info.height):
+    if detected and detected.window and (detected.window.width, detected.window.height) == (info.width, info.height):
         return detected.window  # with another size the source was replaced, which the job reports
-    elif images:
-        margins = find_bars(sampled_images(images))
-    else:
-        margins = detect_bars(info, info.path.stat().st_mtime_ns, False)
-    return None if margins == Crop() else Window(info.width, info.height, margins, crop == AUTO_CROP)
+    margins = find_bars(sampled_images(images)) if images else detect_bars(info, info.path.stat().st_mtime_ns, False)
+    return None if margins == Crop() else Window(info.width, info.height, margins, of_bars=True)
+
+
+def parse_window(crop: str, width: int, height: int, name: Path | str) -> Window | None:
+    """Return the part of a picture that WxH+X+Y names, None for all. Raises MediaError."""
+    left, top, wide, high = parse_crop(crop)
+    margins = Crop(left, top, width - left - wide, height - top - high)
+    if min(margins.right, margins.bottom) < 0:
+        raise MediaError(f"{name}: the crop {crop} reaches beyond the frame of {width}x{height}")
+    return None if margins == Crop() else Window(width, height, margins)
 
 
 @lru_cache(8)  # a preview opens its source several times
@@ -87,11 +96,14 @@ def cropped_info(info: VideoInfo, window: Window | None) -> VideoInfo:
     return replace(info, width=width, height=height, crop=crop, view_aspect=view_aspect, window=window)
 
 
-class CroppedSource:
-    """Crop the frames of a source of images; the reader of a video does so itself."""
+@dataclass
+class FramedSource:
+    """Turn and crop the frames of a source of images; the reader of a video does so itself."""
 
-    def __init__(self, whole: Source, window: Window) -> None:
-        self.whole, self.margins, self.info = whole, window.margins, cropped_info(whole.info, window)
+    whole: Source
+    info: VideoInfo
+    turn: Orientation
+    margins: Crop = UNCROPPED
 
     @property
     def faults(self) -> Faults:
@@ -108,12 +120,23 @@ class CroppedSource:
     def frames(self, skip: int = 0, bookmark: Bookmark | None = None) -> Iterator[Frame]:  # noqa: ARG002 - as `Source`
         """Yield every frame after the first `skip`."""
         for frame in self.whole.frames(skip):
-            whole, alpha = frame.samples, None if frame.alpha is None else self.margins(frame.alpha)
-            pixels = whole.cropped(self.margins) if isinstance(whole, Planes) else self.margins(whole)
+            whole = frame.samples
+            if isinstance(whole, Planes):
+                pixels: Samples = whole.oriented(self.turn).cropped(self.margins)
+            else:
+                pixels = self.margins(self.turn(whole))
+            alpha = None if frame.alpha is None else self.margins(self.turn(frame.alpha))
             yield replace(frame, pixels=pixels, original=pixels, alpha=alpha)
 
 
-def cropped_images(source: Source, crop: str | None, detected: Detected | None = None) -> Source:
-    """Return a source of images with the crop applied. Raises MediaError."""
-    window = choose_window(source.info, crop, source, detected)
-    return source if window is None else CroppedSource(source, window)
+def framed_images(images: Source, options: VideoOptions, detected: Detected | None = None) -> Source:
+    """Return a source of images with the rotation, the aspect ratio and the crop applied. Raises MediaError."""
+    turn = ROTATIONS[options.rotate]
+    turned = FramedSource(images, with_aspect(rotated_info(images.info, options.rotate), options.aspect), turn)
+    window = choose_window(turned.info, options.crop, turned, detected)
+    if window:
+        return FramedSource(images, cropped_info(turned.info, window), turn, window.margins)
+    if options.rotate:
+        return turned
+    images.info = turned.info
+    return images

@@ -8,6 +8,7 @@ from image_core.errors import MediaError
 from osediff_video.options.video import VideoOptions
 from osediff_video.shots.cuts import read_cut_list
 from osediff_video.types import UPRIGHT, VideoInfo
+from osediff_video.types.color import RGB
 
 
 def without_effect(info: VideoInfo, options: VideoOptions, of_images: bool = False) -> Iterator[str]:
@@ -19,6 +20,8 @@ def without_effect(info: VideoInfo, options: VideoOptions, of_images: bool = Fal
         yield f"--deinterlace {options.deinterlace}: without effect, images and animations are read as progressive"
     if options.keep_rotation and info.orientation == UPRIGHT:
         yield "--keep-rotation: without effect, the source has no rotation tag"
+    if info.color.matrix == RGB and (options.input_matrix, options.input_range) != ("auto", "auto"):
+        yield "--input-matrix and --input-range: without effect, the source is RGB"
     if not info.duration_s:
         return
     start_s, end_s = float(options.start_s or 0), info.duration_s

@@ -17,7 +17,8 @@ from osediff_video.media.side_data import DOLBY_VISION, find_side_data
 from osediff_video.options.video import VideoOptions
 from osediff_video.sources.animation import AnimationSource, is_animation
 from osediff_video.sources.aspect import aspect_notes, with_aspect
-from osediff_video.sources.cropping import choose_window, crop_notes, cropped_images, cropped_info
+from osediff_video.sources.corrections import rotated_info, with_input_color
+from osediff_video.sources.cropping import choose_window, crop_notes, cropped_info, framed_images
 from osediff_video.sources.detected import Detected
 from osediff_video.sources.folder import FolderSource, is_sequence
 from osediff_video.sources.interlacing import choose_deinterlacer, deinterlaced_info, follows_combs
@@ -50,6 +51,7 @@ def open_source(
     is_still = is_photo(path) and info.container != "apng"
     if path != PIPE and (is_still or info.container.endswith(("_pipe", "_mpf"))):  # FFmpeg's names for one image
         raise MediaError(f"{path}: is an image, not a video; use osediff-video image")
+    info = with_input_color(info, options)
     notes = [part] if (part := part_advice(path)) else []
     if info.container == "mjpeg":
         notes.append(f"raw MJPEG has no frame rate: it is read at {float(info.frame_rate):g} fps")
@@ -62,6 +64,7 @@ def open_source(
         deinterlacer = detected.deinterlacer
         found = [Remark("--deinterlace auto: the job keeps the choice that it began with")]
     watched = follows_combs(info, options)
+    info = rotated_info(info, options.rotate)
     window = choose_window(info, options.crop, detected=detected)
     notes += [*found, *crop_notes(window, options.crop), *without_effect(info, options)]
     notes += aspect_notes(info, options.aspect)
@@ -79,7 +82,7 @@ def open_source(
         if timecode and deinterlacer:
             timecode = timecode_at(timecode, info.frame_rate / deinterlacer.rate, info.frame_rate)
         info = replace(info, extras=extras, timecode=None if options.start_s else timecode)
-    if window is None:
+    if window is None and not options.rotate:
         info = replace(info, projection=read_projection(path, info.container))
     start_s, end_s = (None if time_s is None else time_s + info.begins_s for time_s in (options.start_s, options.end_s))
     video = VideoSource(
@@ -96,10 +99,9 @@ def open_source(
 def with_geometry(
     images: FolderSource | AnimationSource, notes: list[str], options: VideoOptions, detected: Detected | None
 ) -> tuple[Source, list[str]]:
-    """Return a source of images with the aspect ratio and the crop applied, and the notes on them."""
-    notes = [*notes, *aspect_notes(images.info, options.aspect)]
-    images.info = with_aspect(images.info, options.aspect)
-    source = cropped_images(images, options.crop, detected)
+    """Return a source of images with the rotation, the aspect ratio and the crop applied, and the notes on them."""
+    notes = [*notes, *aspect_notes(rotated_info(images.info, options.rotate), options.aspect)]
+    source = framed_images(images, options, detected)
     return source, [*notes, *crop_notes(source.info.window, options.crop)]
 
 

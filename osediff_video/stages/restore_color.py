@@ -9,8 +9,8 @@ from image_core.upscalers.added_detail import ramp
 from osediff_video.color.curves import Curves, apply_curves
 from osediff_video.color.fading import Tones, sample_tones
 from osediff_video.stage import Stage
-from osediff_video.stages.source import replace_source_pixels
-from osediff_video.types import Frame, Planes
+from osediff_video.stages.source import replace_source_image
+from osediff_video.types import Frame
 
 BLACK_TOLERANCE = 0.03
 """A frame's black may lie so far below its scene's, by grain and flicker, before it counts as dimmed."""
@@ -35,10 +35,7 @@ def correct_frame(frame: Frame, curves: Curves) -> Frame:
     dimming = measure_dimming(tones, curves)
     too_dark = (dimming * np.array(curves.black) - tones.get_quantile(SHADOWS)).max()
     curves = curves._replace(amount=curves.amount * (1 - float(ramp(too_dark, OTHER_FILM))))
-    image = apply_curves(frame.image, curves, dimming)
-    if planes := frame.planes:
-        return replace_source_pixels(frame, Planes.from_rgb(image, 16, planes.color, planes.subsampling, planes.siting))
-    return replace_source_pixels(frame, image)
+    return replace_source_image(frame, apply_curves(frame.image, curves, dimming))
 
 
 def measure_dimming(tones: Tones, curves: Curves) -> float:

@@ -67,6 +67,7 @@ class VideoInfo:
     window: the part of the picture that the user keeps, which `width` and `height` describe; None is all of it.
     has_aspect_tag: the file or the user states the aspect ratio; otherwise pixels are taken as square.
     is_from_phone: the file's tags say that a phone recorded it.
+    has_given_matrix, has_given_range: the user has named that of `color`, so no frame's tag counts.
     usual_aspect: if the first frame has another size than most, the pixel aspect in the bitstream of those.
     first_field: "tff" or "bff" if each coded picture is one field; the other facts are of the woven frames.
     projection: of a 360° video, unless it is cropped.
@@ -106,6 +107,8 @@ class VideoInfo:
     window: Window | None = None
     has_aspect_tag: bool = False
     is_from_phone: bool = False
+    has_given_matrix: bool = False
+    has_given_range: bool = False
     usual_aspect: Fraction | None = None
     first_field: Literal["tff", "bff"] | None = None
     projection: Projection | None = None

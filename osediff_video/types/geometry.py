@@ -22,8 +22,20 @@ class Orientation:
         turned = np.swapaxes(image, 0, 1) if self.transpose else image
         return cast(Pixels, np.ascontiguousarray(turned[:: -1 if self.mirror_y else 1, :: -1 if self.mirror_x else 1]))
 
+    def then(self, other: Orientation) -> Orientation:
+        """Return the one turn that does this and then the other."""
+        mirror_x, mirror_y = (self.mirror_y, self.mirror_x) if other.transpose else (self.mirror_x, self.mirror_y)
+        return Orientation(self.transpose != other.transpose, mirror_x != other.mirror_x, mirror_y != other.mirror_y)
+
 
 UPRIGHT = Orientation()
+ROTATIONS = {
+    None: UPRIGHT,
+    "90": Orientation(True, True, False),
+    "180": Orientation(False, True, True),
+    "270": Orientation(True, False, True),
+}
+"""By the values of the option `rotate`."""
 
 
 @dataclass(frozen=True)

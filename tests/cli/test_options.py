@@ -395,6 +395,7 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
     }
     own |= {"--record", "--as-published", "--on-done", "--format"}  # in test_as_published, test_watch and test_cli
     own |= OF_CORES | {"--dry-run", "--strict"}  # the last in tests/osediff_video/metadata
+    own |= {"--rotate", "--crop"}  # in test_rotate.py
     assert OPTIONS["image"] - set(SHARED) - own == set()
     for option in sorted(OPTIONS["image"] - own):
         row = SHARED[option]

@@ -70,6 +70,7 @@ def test_every_option_of_models_reaches_the_library(command, monkeypatch):
     words, rows = MODELS[command]
     assert OPTIONS[command] == set(rows)
     monkeypatch.setattr("image_core.models.importers.detect.identify_file", lambda _: ("sd21", "weights"))
+    monkeypatch.setattr("image_core.models.importers.detect.is_published", lambda *_: True)
 
     def call(*more):
         calls = {}

@@ -15,9 +15,19 @@ from osediff_video.media.probe import probe
 from osediff_video.media.subtitle_files import CUES, retime_subtitles
 from osediff_video.media.writing.side_files import retime_file
 from osediff_video.metadata.xmp import in_any_encoding
-from osediff_video.metadata.xmp_geometry import ORIENTATIONS, read_orientation, resize_xmp, set_orientation, turn_xmp
+from osediff_video.metadata.xmp_geometry import (
+    ORIENTATIONS,
+    read_orientation,
+    remove_panorama,
+    remove_regions,
+    resize_xmp,
+    set_orientation,
+    turn_xmp,
+)
+from osediff_video.options.video import VideoOptions
 from osediff_video.sources.animation import AnimationSource, is_animation
 from osediff_video.types import UPRIGHT, Orientation
+from osediff_video.types.geometry import ROTATIONS
 
 VOBSUB = b"\0\0\1\xba"
 """Begins a .sub of images, whose times are in its .idx."""
@@ -36,7 +46,7 @@ def name_adapted(name: str, cut: Cut) -> str:
     return str(Path(name).with_suffix(".mka")) if cut.changes_times and name.lower().endswith(AUDIO) else name
 
 
-def adapt(companion: Path, source: Path, result: Path, cut: Cut, scratch: Path) -> Path | None:
+def adapt(companion: Path, source: Path, result: Path, cut: Cut, options: VideoOptions, scratch: Path) -> Path | None:
     """Return the companion, a file in `scratch` that suits the result, or None if the cut holds nothing of it.
 
     Raises OSError, ValueError or OseDiffError.
@@ -52,7 +62,7 @@ def adapt(companion: Path, source: Path, result: Path, cut: Cut, scratch: Path) 
         return companion
     folder = Path(tempfile.mkdtemp(dir=scratch))
     if has_geometry:
-        data = adapt_xmp(read_input(companion), measure_change(source, result))
+        data = adapt_xmp(read_input(companion), measure_change(source, result), options)
     elif suffix in CUES:
         data = retime_subtitles(read_input(companion), suffix, cut, source)
     else:
@@ -72,13 +82,18 @@ def measure_change(source: Path, target: Path) -> Change:
 
 
 @in_any_encoding
-def adapt_xmp(data: bytes, change: Change) -> bytes:
+def adapt_xmp(data: bytes, change: Change, options: VideoOptions) -> bytes:
     """Return an XMP sidecar for the upright, upscaled picture."""
     turn, before, after = change
     stated = read_orientation(data)
     xmp = turn_xmp(data, turn, before[::-1] if turn.transpose else before)
     if stated in ORIENTATIONS:
         xmp = set_orientation(xmp, subtract_turn(ORIENTATIONS[stated], turn))
+    if options.rotate and not options.keep_rotation:
+        xmp = turn_xmp(xmp, ROTATIONS[options.rotate], before)
+        before = before[::-1] if ROTATIONS[options.rotate].transpose else before
+    if options.crop:  # these describe the whole picture
+        xmp = remove_panorama(remove_regions(xmp))
     return resize_xmp(xmp, after, (after[0] / before[0], after[1] / before[1]))
 
 

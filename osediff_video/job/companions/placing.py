@@ -50,20 +50,20 @@ class Companions:
                 self.own_names |= record.companions.keys() - record.namesakes
         self.of_source = self._find(source) if source and source.is_file() else {}
 
-    def follow(self, result: Path, cut: Cut, scratch: Path, strict: bool = False) -> None:
+    def follow(self, result: Path, cut: Cut, options: VideoOptions, scratch: Path) -> None:
         """Add the source's companions. result: under its present name. Raises OutputError for a loss with `strict`."""
         adapted: list[tuple[Companion, str]] = []
         for original, name in self.of_source.items():
             assert self.source is not None
             try:
                 check_name(Path(name))
-                if path := adapt(original, self.source, result, cut, scratch):
+                if path := adapt(original, self.source, result, cut, options, scratch):
                     adapted.append((Companion(path, sha256(path), original), name_adapted(name, cut)))
             except ReadError:
                 raise
             except (PermissionError, FileNotFoundError, ValueError, OseDiffError) as error:
                 note = f"{original.name} is left out ({getattr(error, 'strerror', None) or error})"
-                if strict:
+                if options.strict:
                     raise OutputError(f"{self.target}: with --strict nothing may be lost, but {note}") from error
                 self.notes.append(note)
         taken = {name_pair(name) for one, name in adapted if self._is_taken(self.target.with_name(name), one)}
@@ -166,7 +166,7 @@ def add_missing(record: ResultRecord, source: Path, target: Path, options: Video
             del companions.of_source[original]
     if companions.of_source:
         with tempfile.TemporaryDirectory() as scratch:
-            companions.follow(target, cut, Path(scratch))
+            companions.follow(target, cut, replace(options, strict=False), Path(scratch))
             companions.write(target)
     return companions.add_to(record)
 

@@ -69,6 +69,10 @@ class FrameConverter:
         tags = color_tags(frame, float(info.frame_rate))
         if tags.guessed:  # YUV that a filter made of RGB has FFmpeg's default matrix
             tags = replace(tags, matrix=SMPTE170M if info.color.matrix == RGB else info.color.matrix)
+        if info.has_given_matrix and tags.matrix != RGB:
+            tags = replace(tags, matrix=info.color.matrix)
+        if info.has_given_range:
+            tags = replace(tags, full_range=info.color.full_range)
         size, aspect = f"{frame.width} x {frame.height}", self.aspects.at(pts)
         self.watch(Properties(size, frame.format.name, (tags.matrix, tags.full_range), aspect), pts)
         if not info.alpha and "transparency" not in self.changed and is_transparent(frame):

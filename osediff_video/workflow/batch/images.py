@@ -10,7 +10,6 @@ from image_core.images import ImageArray, factor_between
 from image_core.options.upscale import Draws
 from image_core.reporting.activity import Activity, doing, get_activity
 from image_core.upscalers.interface import Request, Size, Upscaler
-from osediff_video.images.image_file import read_image
 from osediff_video.images.restore import check_nothing_is_lost, check_size_fits
 from osediff_video.job.awake import staying_awake
 from osediff_video.job.result_record import ResultRecord
@@ -18,10 +17,11 @@ from osediff_video.job.stopwatch import Stopwatch
 from osediff_video.planning.output_format import output_size
 from osediff_video.planning.rough_size import estimate_image_bytes
 from osediff_video.run.image import run_image
+from osediff_video.sources.still_image import read_source_image
 from osediff_video.types.progress import Progress
 from osediff_video.workflow.batch.listener import QUICK_IMAGE_S, Listener
 from osediff_video.workflow.batch.models import ModelCache
-from osediff_video.workflow.batch.planning import read_image_size
+from osediff_video.workflow.batch.planning import read_framed_size
 from osediff_video.workflow.batch.records import Records
 from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
 from osediff_video.workflow.batch.verdicts import Verdicts
@@ -43,8 +43,10 @@ class ImageWork:
         """Plan from the image's header, so that thousands take seconds. Only `strict` needs all of it."""
         task = self.task
         if task.video.strict:
-            check_nothing_is_lost(read_image(task.source), task.target, task.as_published is not None)
-        planned = self._describe(source_size if all(source_size) else read_image_size(task.source))
+            check_nothing_is_lost(
+                read_source_image(task.source, task.video), task.target, task.as_published is not None
+            )
+        planned = self._describe(source_size if all(source_size) else read_framed_size(task.source, task.video))
         if max(planned.size) > LONGEST_UNCHECKED_PX:
             check_size_fits(self.task.target, planned.size)
         if not estimate:

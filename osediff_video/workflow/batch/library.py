@@ -22,6 +22,7 @@ from osediff_video.options.parsing import parse_size
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.output_format import output_size
 from osediff_video.sources.aspect import with_aspect
+from osediff_video.sources.corrections import rotated_info
 from osediff_video.sources.cropping import choose_window, cropped_info
 from osediff_video.types import VideoInfo
 from osediff_video.workflow.batch.task import Task
@@ -73,8 +74,8 @@ def version_in(
     folder: Path, source: Path, info: VideoInfo, scale: float, options: VideoOptions, is_taken: bool = False
 ) -> Path:
     """Return the path of `version_name` in a folder; work begun when a preset went by its scale keeps that name."""
-    info = with_aspect(info, options.aspect)
     with suppress(MediaError):  # the job itself tells of it
+        info = with_aspect(rotated_info(info, options.rotate), options.aspect)
         info = cropped_info(info, choose_window(info, options.crop))
     former = folder / version_name(source, info, scale, options.size, is_taken)
     if find_record(former) or job_folder(former).is_dir():

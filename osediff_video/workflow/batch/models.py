@@ -18,7 +18,10 @@ from osediff_video.stages.faces.build import LIKENESS_NOTE
 from osediff_video.workflow.batch.rough_time import Estimator
 from osediff_video.workflow.batch.task import Task
 
-PER_FILE = ("scale", "strength", "adaptive", "keep_tones", "restore_color", "force_color", *Controls._fields)
+PER_FILE = (
+    "scale", "strength", "adaptive", "keep_tones", "restore_color", "force_color", "brightness", "white_balance",
+    "saturation", *Controls._fields,
+)  # fmt: skip
 """Options that presets and `restore` vary. Others may decide how a model is loaded."""
 
 

@@ -31,6 +31,7 @@ from osediff_video.sources.animation import is_animated_image
 from osediff_video.sources.kinds import kind_of
 from osediff_video.sources.names import resolved_label
 from osediff_video.sources.open import open_source
+from osediff_video.sources.still_image import read_source_image
 
 LONGEST_FRAME_S = 1
 
@@ -132,7 +133,7 @@ def plan_single_image(
     source: Path, target: Path | None, scale: float, video: VideoOptions, overwrite: bool
 ) -> ImagePlan:
     """Plan one image. target: a file, the folder of the result, or None for the usual place. Raises as `probe`."""
-    usual = default_image_target(source, resolved_label(source, video.size or f"x{scale:g}"))
+    usual = default_image_target(source, resolved_label(source, video.size or f"x{scale:g}", video))
     return plan_image(source, in_folder(target, usual.name) or usual, scale, video, overwrite)
 
 
@@ -144,7 +145,7 @@ def in_folder(target: Path | None, name: str) -> Path | None:
 def plan_image(source: Path, target: Path, scale: float, video: VideoOptions, overwrite: bool) -> ImagePlan:
     """Read an image and decide on its result. Raises ImageError or OutputError."""
     check_image_target(source, target, overwrite)
-    file = read_image(source)
+    file = read_source_image(source, video)
     if video.strict:
         check_nothing_is_lost(file, target)
     height, width = file.image.shape[:2]

@@ -27,9 +27,9 @@ from osediff_video.api.loading import (
 from osediff_video.chain import list_image_stages
 from osediff_video.files.suffixes import ending
 from osediff_video.images.grey import keep_grey
-from osediff_video.images.image_file import ImageFile, read_image, write_image
+from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.images.metadata import Metadata
-from osediff_video.images.restore import restore_color
+from osediff_video.images.restore import correct_image
 from osediff_video.media.writing.encoder_threads import prepend_parameter
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.parsing import to_fraction
@@ -39,6 +39,7 @@ from osediff_video.planning.order import Order
 from osediff_video.planning.output_format import output_size
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.sources.open import open_source
+from osediff_video.sources.still_image import read_source_image
 from osediff_video.types.progress import ActivityReports, Progress, reporting_activity
 from osediff_video.warmup import filter_image
 from osediff_video.workflow.inspect.probe import is_single_image
@@ -130,7 +131,7 @@ def preview(
                 model, settings, of_video, None, backend, report, bool(video.size), source=origin, target=target
             )
         if is_image:
-            return preview_image(origin, output, upscaler, video.size, suffix)
+            return preview_image(origin, output, upscaler, video, suffix)
         is_video = suffix not in ("", ".gif")
         raw = target if is_video else output / "sample.mkv"
         whole = Order(origin, raw, upscaler.options.scale, encoding or Encoding(), video)
@@ -182,7 +183,7 @@ def quick_sample(order: Order, upscaler: Upscaler) -> Estimate:
     suffix = ending(order.target)
     with tempfile.TemporaryDirectory(prefix="osediff-sample-") as folder:
         if is_single_image(order.source):
-            image = preview_image(order.source, Path(folder), upscaler, order.options.size, order.target.suffix.lower())
+            image = preview_image(order.source, Path(folder), upscaler, order.options, order.target.suffix.lower())
             return Estimate(1, image.whole_s, image.whole_bytes)
         info, is_video = open_source(order.source, order.options)[0].info, suffix not in ("", ".gif")
 
@@ -200,17 +201,16 @@ def quick_sample(order: Order, upscaler: Upscaler) -> Estimate:
 
 
 @doing("upscaling the image")
-def preview_image(source: Path, folder: Path, upscaler: Upscaler, size: str | None, suffix: str) -> Preview:
+def preview_image(source: Path, folder: Path, upscaler: Upscaler, video: VideoOptions, suffix: str) -> Preview:
     """Upscale the middle of an image. Raises ImageError or OutputError."""
-    file = read_image(source)
+    file = read_source_image(source, video)
     height, width = file.image.shape[:2]
-    whole = output_size(height, width, upscaler.options.scale, size)
+    whole = output_size(height, width, upscaler.options.scale, video.size)
     top, left = max(0, height - LARGEST_CROP_PX) // 2, max(0, width - LARGEST_CROP_PX) // 2
     middle = slice(top, top + LARGEST_CROP_PX), slice(left, left + LARGEST_CROP_PX)
     image = file.model_input
     crop = image[middle]
-    options = upscaler.options
-    corrected = restore_color(image, options.restore_color, file.alpha, options.force_color)[0][middle]
+    corrected = correct_image(image, upscaler.options, file.alpha)[0][middle]
     stages = list_image_stages(upscaler)
     shape = round(crop.shape[0] * whole[0] / height), round(crop.shape[1] * whole[1] / width)
     started = time.monotonic()

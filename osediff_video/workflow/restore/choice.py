@@ -27,6 +27,7 @@ class Choice:
         settings = self.settings
         video = settings.video
         steps = [*self.steps, "crop"] if self.opened and video.crop else list(self.steps)
+        steps += ["rotate"] if video.rotate else []
         for spec in (spec for spec in list_stage_options(video, settings.image) if self.opened or spec.images):
             is_measured = spec.name == "chroma_shift" and video.chroma_shift == AUTO_SHIFT  # only by the job
             steps.append(f"{spec.stage} if it is shifted" if is_measured else spec.stage)

@@ -12,7 +12,9 @@ from osediff_video.workflow.restore.settings import MODEL, MODEL_FLAG, SPECS, Se
 from osediff_video.workflow.restore.suggestions import CARTOON_MODEL
 from osediff_video.workflow.restore.videos import choose_for_video
 
-SUGGESTED_FOR_VIDEOS = frozenset({*ADVICE, "aspect", "restore_color", "faces", "crop", "interpolate"})
+SUGGESTED_FOR_VIDEOS = frozenset(
+    {*ADVICE, "aspect", "restore_color", "brightness", "white_balance", "faces", "crop", "interpolate"}
+)
 
 
 def list_video_hints(task: Task, asked: Settings) -> list[str]:

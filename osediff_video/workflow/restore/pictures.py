@@ -18,6 +18,7 @@ from osediff_video.images.image_file import ImageFile, read_image
 from osediff_video.job.result_store import locate_part
 from osediff_video.options.video import VideoOptions
 from osediff_video.sources.open import open_source
+from osediff_video.sources.still_image import read_source_image
 from osediff_video.workflow.batch.task import Task
 from osediff_video.workflow.inspect.probe import read_video_frame
 from osediff_video.workflow.restore.clip import CLIP_S, encode_clip
@@ -39,7 +40,7 @@ def write_pictures(output: Path, task: Task, duration_s: float) -> None:
     """
     if task.is_image:
         result = read_image(task.target)
-        before = display_photo(read_image(task.source))
+        before = display_photo(read_source_image(task.source, task.video))
         after = display_photo(result)
         is_plain = result.alpha is None and not result.color.is_hdr
         needs_copy = not (is_plain and task.target.suffix.lower() in BROWSER_IMAGES)
@@ -88,15 +89,10 @@ def find_moment(task: Task, about_s: float) -> tuple[Fraction, Fraction]:
     return source_s, result_s
 
 
-def select_framing(video: VideoOptions) -> VideoOptions:
-    """Return the options that show the same part of a source as its result does, unrepaired."""
-    return replace(PLAIN, crop=video.crop, aspect=video.aspect)
-
-
 def read_frames(task: Task, about_s: float) -> tuple[ImageArray, ImageArray]:
     """Return a frame of the source, cropped as the job did, and the frame that was made of it."""
     source_s, result_s = find_moment(task, about_s)
-    before = read_video_frame(task.source, source_s, select_framing(task.video))
+    before = read_video_frame(task.source, source_s, task.video.framing)
     after = read_video_frame(task.target, result_s, PLAIN)
     if task.video.stabilize:
         before = follow_camera(before, after)
@@ -107,7 +103,7 @@ def build_clip(task: Task, about_s: float) -> bytes:
     """Return the source beside its result from a time on; nothing where one of them cannot be read that far."""
     source_s, result_s = find_moment(task, about_s)
     try:
-        before, _ = open_source(task.source, replace(select_framing(task.video), start_s=source_s))
+        before, _ = open_source(task.source, replace(task.video.framing, start_s=source_s))
         after, _ = open_source(task.target, replace(PLAIN, start_s=result_s))
         return encode_clip(before, after, task.video.slowdown)
     except MediaError:

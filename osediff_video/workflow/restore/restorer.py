@@ -274,7 +274,7 @@ class Restorer:
             item.kind == "photo",
             settings.model_name,
             settings.image,
-            settings.video,
+            settings.video.without_crop if item.kind == "photo" else settings.video,
             settings.encoding,
             self.overwrite,
             self.restart,

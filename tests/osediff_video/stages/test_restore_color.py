@@ -21,6 +21,7 @@ from osediff_video import (
     upscale_image,
 )
 from osediff_video.color.brightness import keep_brightness
+from osediff_video.color.correction import NO_CORRECTION
 from osediff_video.color.curves import Curves, apply_curves, parse_curves
 from osediff_video.color.fading import fit_curves, sample_tones
 from osediff_video.color.reel import Reel
@@ -231,8 +232,8 @@ def test_the_reel_decides_for_a_scene_without_black():
 
 def test_the_model_removes_the_noise_that_more_contrast_brings():
     frame = Frame(FADED, damage=Controls(denoise=0.4))
-    assert get_damage(frame.with_side(Curves())) == frame.damage
-    assert get_damage(frame.with_side(Curves(black=(0.2, 0.2, 0.2), amount=1))) == Controls(denoise=0.5)
+    assert get_damage(frame.with_side(Curves()), NO_CORRECTION) == frame.damage
+    assert get_damage(frame.with_side(Curves(black=(0.2, 0.2, 0.2), amount=1)), NO_CORRECTION) == Controls(denoise=0.5)
 
 
 def test_curves_are_stored_exactly():

@@ -1,0 +1,143 @@
+"""Brightness, white balance and saturation: their curves, `auto`, the suggestions, and whole jobs."""
+
+from contextlib import suppress
+
+import numpy as np
+import pytest
+
+from image_core.errors import MediaError
+from osediff_video import Encoding, UpscaleOptions, VideoOptions, upscale, upscale_frames, upscale_image
+from osediff_video.color.correction import GAMMA, LUMA, Correction, apply_correction
+from osediff_video.color.fading import sample_tones
+from osediff_video.color.lighting import is_clearly_dark, is_clearly_tinted, measure_correction
+from osediff_video.images.image_file import read_image
+from osediff_video.sources.open import open_source
+from osediff_video.workflow.inspect.look_advice import suggest_look_options
+from tests.support.media_files import write_video
+
+GREYS = np.arange(256, dtype=np.uint8)[None, :, None].repeat(3, 2)
+
+
+def draw_scene(seed=0, size=(96, 128)):
+    """Return patches of muted colours, with greys and a white among them."""
+    rng = np.random.default_rng(seed)
+    patches = rng.uniform(0.15, 0.8, (12, 16, 1)) * rng.uniform(0.72, 1.12, (12, 16, 3))
+    patches[4:6, 4:6] = 0.9
+    return np.rint(255 * np.kron(patches, np.ones((size[0] // 12, size[1] // 16, 1)))).astype(np.uint8)
+
+
+def light(image, stops=0.0, warmth=0.0):
+    gains = 2 ** (stops + np.array([0, -warmth / 2, -warmth]) + min(warmth, 0))
+    return np.rint(image * gains ** (1 / GAMMA)).clip(0, 255).astype(np.uint8)
+
+
+def correct(image, **values):
+    return upscale_image(image, model="none", options=UpscaleOptions(1, **values))
+
+
+@pytest.mark.parametrize("brightness", [-3, -0.4, 0, 1, 3])
+@pytest.mark.parametrize("warmth", [-3, -1, 0, 2])
+def test_black_and_white_stay_and_tones_keep_their_order(brightness, warmth):
+    result = apply_correction(GREYS, Correction(brightness, warmth, saturation=1))[0].astype(int)
+    assert not result[0].any() and (result[-1] == 65535).all() and (np.diff(result, axis=0) >= 0).all()
+
+
+def test_the_numbers_are_stops_of_light():
+    def measure_light(**values):
+        return (apply_correction(GREYS, Correction(**values))[0, 40] / 65535) ** GAMMA
+
+    before = measure_light()
+    assert measure_light(brightness=1) == pytest.approx(2 * before, rel=0.03)
+    red, _, blue = cooled = measure_light(warmth=-1)
+    assert blue / red == pytest.approx(2, rel=0.03) and LUMA @ cooled == pytest.approx(before[0], rel=0.03)
+
+
+def test_saturation_scales_the_colours_and_keeps_the_luma():
+    scene = draw_scene()
+    grey = correct(scene, saturation=0).astype(float)
+    vivid = correct(scene, saturation=1.5)
+    assert np.ptp(grey, axis=2).max() == 0 and np.abs(grey[..., 0] - scene @ LUMA).max() < 1
+    assert np.abs(vivid - grey - 1.5 * (scene - grey)).max() < 2
+
+
+@pytest.mark.parametrize("stops", [0, -1, -2])
+def test_auto_undoes_dim_light(stops):
+    scene = draw_scene()
+    result = correct(light(scene, stops), brightness="auto")
+    assert result.mean() == pytest.approx(scene.mean(), rel=0.15) and result.std() > 0.8 * scene.std()
+
+
+@pytest.mark.parametrize("warmth", [0, 1.5, -1.5])
+def test_auto_undoes_coloured_light(warmth):
+    result = correct(light(draw_scene(), warmth=warmth), white_balance="auto").mean((0, 1))
+    assert result / result.mean() == pytest.approx(1, abs=0.04)
+
+
+@pytest.mark.parametrize("value", [0, 255])
+def test_auto_leaves_a_blank_picture_alone(value):
+    blank = np.full((32, 32, 3), value, np.uint8)
+    assert np.array_equal(correct(blank, brightness="auto", white_balance="auto"), blank)
+
+
+def test_a_night_is_not_called_dark_and_stays_a_night():
+    night = light(draw_scene(), -6)
+    night[20:26, 30:90] = 250
+    assert not is_clearly_dark(sample_tones(night)) and np.median(correct(night, brightness="auto")) < 50
+
+
+def test_only_a_dark_or_tinted_picture_gets_a_suggestion():
+    def suggest(image):
+        return [words for words, _ in suggest_look_options([image])]
+
+    assert suggest(draw_scene()) == []
+    assert suggest(light(draw_scene(), -3)) == ["--brightness auto"]
+    room = draw_scene()
+    room[64:, 20:50] = 190, 120, 80  # wood
+    assert suggest(room) == [] and suggest(light(room, warmth=1.6)) == ["--white-balance auto"]
+
+
+def test_no_reference_photograph_is_called_dark_or_tinted(shared):
+    for path in sorted((shared / "data" / "val").rglob("*.png")):
+        tones = sample_tones(read_image(path).image)
+        assert not is_clearly_dark(tones) and not is_clearly_tinted(tones), path
+        assert measure_correction(tones).brightness < 1, path
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("model", ["none", "lite-x2-small"])
+def test_frames_get_the_correction_of_images(model):
+    scene = light(draw_scene(), -2, 1)
+    options = UpscaleOptions(2, brightness=1.5, white_balance=-1, saturation=1.3)
+    *_, last = upscale_frames([scene] * 3, model=model, options=options)
+    expected = upscale_image(scene, model="none", options=options)
+    assert np.abs(last[8::16, 8::16].astype(int) - expected[8::16, 8::16]).mean() < 2  # the middle of each patch
+
+
+@pytest.mark.integration
+def test_auto_is_constant_within_a_scene_also_after_a_resume(tmp_path):
+    dark = [light(draw_scene(0), -2 + number / 300) for number in range(150)]
+    images = dark + [draw_scene(1)] * 20
+    source = write_video(tmp_path / "in.mkv", [40 * n for n in range(170)], images=images, size=(96, 128))
+    options = UpscaleOptions(1, brightness="auto", white_balance="auto")
+    arguments = {"model": "none", "options": options, "encoding": Encoding("ffv1")}
+
+    def read(path):
+        return np.array([frame.image for frame in open_source(path, VideoOptions())[0].frames()], float)
+
+    def stop(progress):
+        if progress.frames > 125:
+            raise KeyboardInterrupt
+
+    with suppress(KeyboardInterrupt):
+        upscale(source, tmp_path / "resumed.mkv", progress=stop, **arguments)
+    assert upscale(source, tmp_path / "resumed.mkv", **arguments).resumed
+    result = read(upscale(source, tmp_path / "whole.mkv", **arguments).target)
+    assert np.array_equal(result, read(tmp_path / "resumed.mkv"))
+    gains = result.mean((1, 2, 3)) / read(source).mean((1, 2, 3))
+    assert gains[0] > 1.4 and np.ptp(gains[:150]) < 0.08 and gains[150:] == pytest.approx(1, abs=0.03)
+
+
+@pytest.mark.parametrize("values", [{"brightness": 1}, {"white_balance": "auto"}, {"saturation": 0}])
+def test_hdr_is_refused(shared, tmp_path, values):
+    with pytest.raises(MediaError, match="SDR"):
+        upscale(shared / "cases" / "hdr10.mkv", tmp_path / "out.mkv", model="none", options=UpscaleOptions(1, **values))
