@@ -151,7 +151,7 @@ import torch
 from osediff_video import OSEDiffPipeline, upscale_frames
 upscale_image(torch.zeros(3, 8, 8)).is_cuda, upscale_image(b"").hex(), upscale_frames(torch.zeros(1, 3, 8, 8)).is_cuda
 pipe = OSEDiffPipeline.from_pretrained("lite")
-pipe([]).images[0].save("a.png"), pipe([], output_type="pt", scale=2).images.is_cuda
+pipe([]).images[0].mode, pipe([], output_type="pt", scale=2).images.is_cuda
 pipe([], output_type="np").images.is_cuda  # type: ignore[attr-defined]
 VideoOptions(start_s=[])  # type: ignore[arg-type]
 """

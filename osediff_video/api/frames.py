@@ -67,7 +67,7 @@ class FrameSettings(TypedDict, total=False):
 
 
 @overload
-def upscale_frames(frames: "Tensor", **settings: Unpack[FrameSettings]) -> "Tensor": ...  # type: ignore[overload-overlap]
+def upscale_frames(frames: "Tensor", **settings: Unpack[FrameSettings]) -> "Tensor": ...
 @overload
 def upscale_frames(frames: Iterable[Held], **settings: Unpack[FrameSettings]) -> Generator[Held]: ...
 @check_arguments

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from PIL import Image
 
 from image_core.arrays.layouts import give_samples, is_array, is_tensor, take_samples
-from image_core.arrays.placement import to_host
+from image_core.arrays.placement import split_channels, to_host
 from image_core.errors import MediaError
 from osediff_video.images.decode import decode_pixels
 from osediff_video.images.decoded import check_memory
@@ -18,6 +18,7 @@ from osediff_video.images.deep import WHITE
 from osediff_video.images.image_file import ImageFile, pixels_of, redraw_exif
 from osediff_video.metadata.exif import pack_exif, parse_exif
 from osediff_video.metadata.tiff_tags import extract_exif
+from osediff_video.opencv import merge_planes
 from osediff_video.types import ImageArray, Plane
 
 EXPECTED = (
@@ -68,7 +69,9 @@ def fits_sixteen_bits(values: NDArray[Any]) -> bool:
 
 def copy_channels(color: NDArray[Any], alpha: NDArray[Any] | None) -> ImageFile:
     """Return copies, since the caller may fill the same buffer with its next frame. color: (H, W, 1 or 3)."""
-    image = np.array(np.broadcast_to(color, (*color.shape[:2], 3)), order="C")
+    rgb = np.broadcast_to(color, (*color.shape[:2], 3))
+    is_planar = rgb[..., 0].flags.c_contiguous  # as tensors and grey are, which NumPy interleaves slowly
+    image = merge_planes(split_channels(rgb)) if is_planar else np.array(rgb, order="C")
     plane = None if alpha is None else cast(Plane, np.array(alpha, order="C"))
     return ImageFile(cast(ImageArray, image), plane, is_grey=color.shape[2] == 1)
 
