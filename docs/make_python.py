@@ -66,13 +66,15 @@ PER_SCENE = " Can be set per scene."
 FOR_OUR_CODE = {
     "VideoPlan": (
         "sources", "overwrite", "encoding", "restart", "stages", "model_size", "recording", "kept_names",
-        "scale, split", "is_private",
+        "scale, split", "is_private", "copies_companions",
     ),
     "VideoOptions": ("from_preset",),
-    "Frame": ("pixels", "original", "damage", "boundary", "settings_index"),
-    "Progress": ("startup_s", "planned_s", "writing_s"),
+    "Frame": ("pixels", "original", "damage", "boundary", "settings_index", "captions"),
+    "Progress": ("startup_s", "planned_s", "writing_s", "final_pass", "encoded", "written"),
+    "Stage": ("own_thread", "frame_bytes", "queued_frames"),
+    "ModelInfo": ("downloaded_bytes", "is_own"),
     "Damage": ("is_image", "defaults", "is_cascade", "keeps_size"),
-    "RestoreItem": ("is_named", "followed"),
+    "RestoreItem": ("is_named", "followed", "redo", "needs_overwrite"),
     "Result": ("segments", "finished_segments"),
 }  # fmt: skip
 """Fields that are of no use to a caller."""
