@@ -8,9 +8,7 @@ from osediff_video.images.metadata import TEXTS, Metadata
 from osediff_video.images.png import Chunk
 from osediff_video.metadata import exif, photoshop
 
-COLOR_CHUNKS = {b"gAMA": 4, b"cHRM": 32, b"sRGB": 1, b"cICP": 4, b"mDCV": 24, b"cLLI": 8}
-"""With the length of each."""
-
+COLOR_CHUNK_BYTES = {b"gAMA": 4, b"cHRM": 32, b"sRGB": 1, b"cICP": 4, b"mDCV": 24, b"cLLI": 8}
 XMP_KEYWORD = b"XML:com.adobe.xmp"
 RAW_PROFILE = b"Raw profile type "
 """How ImageMagick, ExifTool and Exiv2 name a text that holds a block of another format, in hexadecimal."""
@@ -40,7 +38,7 @@ def read_chunks(chunks: list[Chunk]) -> tuple[bytes | None, bytes, Metadata]:
             blocks.setdefault("resources" if is_wrapped else name, block)
         elif is_copied(kind):
             kept.append((kind, body))
-    colors = tuple(chunk for chunk in chunks if len(chunk[1]) == COLOR_CHUNKS.get(chunk[0]))
+    colors = tuple(chunk for chunk in chunks if len(chunk[1]) == COLOR_CHUNK_BYTES.get(chunk[0]))
     metadata = Metadata(xmp=blocks.get("xmp"), iptc=blocks.get("iptc"), texts=tuple(kept), colors=colors)
     return blocks.get("exif"), blocks.get("resources", b"").removeprefix(photoshop.HEADER), metadata
 
