@@ -41,7 +41,8 @@ def disabled_controls(request: Request, model: ChosenModel, plan: VideoPlan | Im
     }
     for name, reason in model.reasons.items():
         labelled = cut_advice(reason).replace(model.name, label_model(model.name), 1)
-        reasons[name] = f"Not available: {name_controls(labelled)}."
+        cause = "this model only resizes" if model.name == "none" else name_controls(labelled)
+        reasons[name] = f"Not available: {cause}."
     reasons |= overridden(request)
     if isinstance(plan, VideoPlan):
         if plan.path.is_dir() or plan.path.suffix.lower() in ANIMATIONS:

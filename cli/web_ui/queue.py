@@ -301,7 +301,7 @@ class Queue:
             outcome = self.work(replace(entry.request, seconds=entry.planned_s), partial(self._report, entry))
             if outcome.ok:
                 with logging_errors():  # the result counts without its report
-                    self.reports.update(entry.request)
+                    self.reports.update(entry.request, is_last=self._find_waiting() is None)
         except StoppedError:
             self._end(entry, "waiting", ())  # unless it was paused or removed meanwhile
         except OseDiffError as error:
@@ -326,7 +326,8 @@ class Queue:
             self._end(entry, "waiting", ())
         else:
             with logging_errors():
-                self.reports.update(entry.request, entry.summary or " ".join(lines[:1]))
+                reason = entry.summary or " ".join(lines[:1])
+                self.reports.update(entry.request, reason, is_last=self._find_waiting() is None)
             self._end(entry, "failed", lines)
 
     def _next(self) -> Entry | None:

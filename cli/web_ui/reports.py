@@ -3,6 +3,7 @@
 import hashlib
 import os
 import threading
+import time
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
@@ -20,6 +21,10 @@ from osediff_video.workflow.restore.report import NAME as REPORT
 
 PARTS = (".css", ".js", ".jpg", ".png", ".mp4")
 
+SLOW_S = 2.0
+MOST_TIME_SHARE = 0.05
+"""A report of thousands of results takes longer than a job, so it is not written after each."""
+
 
 class Reports:
     """Remember the failed files beside the queue, since the report is written anew after every job."""
@@ -28,14 +33,16 @@ class Reports:
         self.file = folder / "failures.json"
         self.memory = memory
         self.lock = threading.Lock()
+        self.rests_until = 0.0
 
-    def update(self, request: Request, reason: str = "") -> None:
-        """Note how a job has ended, and write its report. reason: why it has failed."""
+    def update(self, request: Request, reason: str = "", is_last: bool = True) -> None:
+        """Note how a job has ended, and write its report. reason: why it has failed. is_last: no job waits."""
         if request.restore_into:
             item = replace(build_item(request), state="failed" if reason else MADE_NOW, summary=reason)
             self.note(request.restore_into, [item])
             self.memory.store_outputs([request.restore_into])
-            self.write(request.restore_into)
+            if is_last or time.monotonic() >= self.rests_until:
+                self.write(request.restore_into)
 
     def note(self, folder: str, items: Iterable[RestoreItem]) -> None:
         """Store why sources have no result in a folder, and forget that of those that are done."""
@@ -54,7 +61,10 @@ class Reports:
     def write(self, folder: str) -> None:
         """Write the report of a folder of results. A result counts without it, so a failure is not raised."""
         with self.lock, suppress(OseDiffError, OSError):
+            began = time.monotonic()
             Restorer(folder).write_page(self._list_failed(folder))
+            if (seconds := time.monotonic() - began) > SLOW_S:
+                self.rests_until = time.monotonic() + seconds / MOST_TIME_SHARE
 
     def link_latest(self) -> str | None:
         """Return the address of the report of the latest output folder that has one."""
