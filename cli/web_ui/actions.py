@@ -178,7 +178,7 @@ class Actions:
         facts = plan_facts(looked.plan, preset, self.folders, looked.model.notes)
         facts |= geometry_of(looked.plan, self.folders.uploads) if isinstance(looked.plan, VideoPlan) else {}
         settings = {"restoration": self.restoration(looked), "model": looked.model.name, "disabled": looked.disabled}
-        facts |= {"max_strength": looked.model.max_strength}
+        facts |= {"max_strength": looked.model.max_strength, "rotate": looked.task.video.rotate}
         facts["companions"] = [path.name for path in find_companions(source, looked.task.target)]
         return facts | settings | {"command": join_arguments(command)}
 

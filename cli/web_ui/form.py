@@ -35,7 +35,7 @@ class Control:
     name: its key in a request. choices: value and label of each entry of a select.
     placeholder: of a text; a select that has one also takes typed text.
     range: minimum, maximum and step of a slider. auto: the slider has an Auto button.
-    auto_value: what it holds then.
+    auto_value: what it holds then. neutral: where its thumb rests while no automatic value is known.
     rare: it is folded away. media: the only kind of source that it is shown for.
     """
 
@@ -49,6 +49,7 @@ class Control:
     range: tuple[float, float, float] | None = None
     auto: bool = False
     auto_value: str = "auto"
+    neutral: float | None = None
     rare: bool = False
     media: Literal["video", "image"] | None = None
 
@@ -80,6 +81,7 @@ def form() -> dict[str, Control]:
         Control("steadiness", label_option("temporal"), RESTORATION, "slider", flicker_help,
                 range=(0, 0.95, 0.05), rare=True, media="video"),
         replace(made["guard"], rare=True),
+        replace(made["rotate"], placeholder=""),
         replace(made["crop"], choices=tuple(CHOICES["crop"].items())),
         *(made[name] for name in ("aspect", "deinterlace", "codec")),
         Control("container", "File type", OUTPUT, choices=tuple(CONTAINERS.items()), media="video"),
@@ -108,7 +110,8 @@ def control_of(spec: OptionSpec) -> Control:
     if spec.kind == "bool":
         return replace(plain, kind="checkbox")
     if steps := slider_range(spec):
-        return replace(plain, kind="slider", range=steps, auto=spec.auto)
+        neutral = None if spec.default == "auto" else spec.default
+        return replace(plain, kind="slider", range=steps, auto=spec.auto, neutral=neutral)
     unset = {unset_value(spec): spec.unset.capitalize() or "Default"} if spec.optional else {}
     labels = unset | {value: value.capitalize() for value in spec.choices if value not in unset}
     if spec.name in CHOICES:

@@ -29,8 +29,8 @@ def kept_part(source: Path, video: VideoOptions, folder: Path) -> list[float] | 
 
 
 def upright_plan(source: Path, video: VideoOptions, folder: Path) -> VideoPlan:
-    """Plan the crop alone; nothing is written."""
-    plain = VideoOptions(crop=video.crop, deinterlace="off")
+    """Plan the rotation and the crop alone; nothing is written."""
+    plain = VideoOptions(rotate=video.rotate, crop=video.crop, deinterlace="off")
     return cast(VideoPlan, probe(source, folder / "unwritten.mkv", scale=1, video=plain))
 
 

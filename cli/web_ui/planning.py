@@ -30,6 +30,7 @@ from osediff_video import (
     OutputError,
     RestoreItem,
     Runner,
+    VideoOptions,
     chosen_model,
     find_sources,
     probe,
@@ -200,7 +201,8 @@ class Planner:
             raise OutputError(item.summary if has_subject else f"{item.source.name}: {item.summary}")
         task = create_restorer(request, redoes=True).build_task(item)
         if task.is_image:
-            plan = probe(task.source, task.target, scale=task.options.scale, size=task.video.size, overwrite=True)
+            video = VideoOptions(size=task.video.size, rotate=task.video.rotate)
+            plan = probe(task.source, task.target, scale=task.options.scale, video=video, overwrite=True)
         elif (planned := Runner().plan(task, estimate=False)).plan:
             plan = planned.plan
         else:

@@ -31,6 +31,8 @@ from cli.web_ui.views import Views, list_companions, picture_of, read_poster
 from cli.web_ui.waits import Waits
 from osediff_video import OseDiffError
 from osediff_video.job.companions.finding import SUBTITLE_FOLDERS
+from osediff_video.options.parsing import parse_rotation
+from osediff_video.types.geometry import ROTATIONS
 
 NO_REPORT = "There is nothing to show: the results in this output folder were moved or deleted."
 OF_LIVE_FRAME = {"keep_rotation": False, "strict": False}  # it is shown upright, and is not encoded
@@ -171,7 +173,7 @@ def list_view_routes(actions: Actions, views: Views, planner: Planner) -> list[B
     def still(body: Body) -> Body:
         controls = controls_from(body["controls"])
         video = planner.look(body).task.video
-        return views.still(actions.folders.readable(body["source"]), body["at"], video.aspect, controls.folder)
+        return views.still(actions.folders.readable(body["source"]), body["at"], video, controls.folder)
 
     return [
         post("preview", preview),
@@ -192,7 +194,8 @@ def file_routes(actions: Actions, views: Views) -> list[BaseRoute]:
         path = actions.folders.readable(query.get("path", ""))
         if "poster" in query:
             return Response(read_poster(path), media_type="image/jpeg")
-        data = picture_of(path, path.stat().st_mtime_ns, float(query.get("at", 0)), "large" in query)
+        turn = ROTATIONS[parse_rotation(query.get("rotate", "0"))]
+        data = picture_of(path, path.stat().st_mtime_ns, float(query.get("at", 0)), "large" in query, turn)
         return Response(data, media_type="image/jpeg")
 
     def video(request: Request) -> Response:

@@ -37,8 +37,11 @@ from osediff_video import (
     read_frame,
     still,
 )
+from osediff_video.images.framing import rotate_image
+from osediff_video.images.image_file import read_image, write_image
 from osediff_video.job.result_store import find_record
 from osediff_video.options.model_labels import label_model
+from osediff_video.types.geometry import ROTATIONS, UPRIGHT, Orientation
 
 MOST_VIEWS = 12
 LONGEST_PREVIEW_S = 10.0
@@ -172,13 +175,18 @@ class Views:
         if running := self.previews.get(client):
             running.stopped = True
 
-    def still(self, source: Path, at_s: float, aspect: str | None = None, output: str = "") -> dict[str, Any]:
+    def still(self, source: Path, at_s: float, video: VideoOptions | None = None, output: str = "") -> dict[str, Any]:
         """Combine the frames around a moment into an image in the output folder. Raises OseDiffError."""
         target = self.folders.choose_output(output).unused(f"{source.stem}_at_{seconds(at_s)}s", ".png")
+        video = video or VideoOptions()
+        turn = ROTATIONS[video.rotate]
         with self.new_view() as folder:
-            made = still(source, target, at_s=at_s, aspect=aspect)
+            made = still(source, target, at_s=at_s, aspect=None if turn.transpose else video.aspect)
+            if video.rotate:
+                write_image(target, rotate_image(read_image(target), turn), overwrite=True)
             view = address(Path(shutil.copyfile(target, folder / "still.png")))
-        summary = f"{made.width}x{made.height}, merged from {made.frames} frames, saved in the output folder"
+        size = f"{made.height}x{made.width}" if turn.transpose else f"{made.width}x{made.height}"
+        summary = f"{size}, merged from {made.frames} frames, saved in the output folder"
         return {
             "name": target.name,
             "summary": summary,
@@ -212,11 +220,13 @@ class Views:
         if not entry.has_source:
             return shown | {"label": "Result; its source is gone"}
         source = Path(request.source)
+        video = request.video_options()
         if request.is_image:
-            return shown | {"before": address_picture(source)}
+            return shown | {"before": f"{address_picture(source)}&rotate={video.rotate or 0}"}
         return shown | {
             "before": f"source/{entry.identity}",
-            "window": kept_part(source, request.video_options(), self.folder),
+            "window": kept_part(source, video, self.folder),
+            "is_rotated": bool(video.rotate),
             "is_stabilized": bool(find_stabilization(request)),
         }
 
@@ -269,9 +279,15 @@ def read_poster(path: Path) -> bytes:
 
 
 @lru_cache(maxsize=64)
-def picture_of(path: Path, changed_ns: int, at_s: float, large: bool) -> bytes:  # noqa: ARG001 - part of the cache key
+def picture_of(
+    path: Path,
+    changed_ns: int,  # noqa: ARG001 - part of the cache key
+    at_s: float,
+    large: bool,
+    turn: Orientation = UPRIGHT,
+) -> bytes:
     """Return a frame as JPEG, at full resolution or as a thumbnail. Raises OseDiffError."""
-    image = Image.fromarray(read_frame(path, at_s))
+    image = Image.fromarray(turn(read_frame(path, at_s)))
     if not large:
         image.thumbnail((THUMBNAIL_PX, THUMBNAIL_PX))
     data = io.BytesIO()

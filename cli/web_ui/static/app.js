@@ -30,7 +30,7 @@ const requestOf = (one) => ({ source: one.source, controls: controlsOf(one), inh
 /** The time of the live frame: where a video was last seen, or else the start of the selection. */
 const timeOf = (one) => one.seenAt ?? one.start ?? 0;
 /** A preview of another part or shape of the frame gives way to the source, on which the crop is drawn. */
-const framingOf = () => JSON.stringify([file.inherits, ...['crop', 'options.aspect'].map((name) => getSettings(file)[name])]);
+const framingOf = () => JSON.stringify([file.inherits, ...['crop', 'options.aspect', 'options.rotate'].map((name) => getSettings(file)[name])]);
 const sorted = (values) => Object.entries(values).sort();
 /** Everything that a preview and its estimate depend on. A comparison of models does not depend on the chosen one. */
 const keyOf = (one, compared) => JSON.stringify([sorted({ ...getSettings(one), ...compared && { model: '' } }), one.inherits, one.trim ? [one.start, one.end] : null]);
@@ -80,7 +80,7 @@ function renderViewer(staleClip) {
   const marks = file && markFrame(file), last = live.getFrame();
   const clip = fitPreview(file?.preview, () => { file.preview = null; });
   const frame = fitPreview(last?.source === file?.source && !last?.error && last, () => { last.error = 'The preview cannot be shown.'; });
-  const asked = result ?? (playback && { ...playback, size: plan?.display_size }) ?? (staleClip ? null : clip);
+  const asked = result ?? (playback && { ...playback, size: plan?.rotate % 180 ? plan.display_size.toReversed() : plan?.display_size }) ?? (staleClip ? null : clip);
   const isCurrent = Boolean(file) && live.hasMarks(marks);
   const shown = asked ?? frame ?? clip, media = shown ?? sourceOf(file), key = JSON.stringify(media);
   if (key !== shownKey) viewer.show(media && { ...media });
@@ -104,7 +104,7 @@ function fitPreview(made, discard) {
 function sourceOf(one) {
   if (!one) return null;
   const begins = timeOf(one);
-  return { after: timeline.pictureOf(one.source, begins) + '&large', begins, size: plan?.display_size };
+  return { after: `${timeline.pictureOf(one.source, begins)}&large&rotate=${plan?.rotate ?? 0}`, begins, size: plan?.display_size };
 }
 
 function select(one) {
@@ -125,7 +125,10 @@ function changeSetting(name, value, isException) {
   } else {
     if (file && !result && viewer.isVideo()) file.seenAt = viewer.position();
     if (name !== 'crop') drawing = false;  // so that the live preview shows the change
-    workspace.setValue(file, name, value, isException);
+    const isTurn = name === 'options.rotate' && Boolean(file);
+    const turned = isTurn && !planning && crop.turn(settings.getValue('crop'), plan, Number(value) || 0);
+    if (turned) workspace.setValue(file, 'crop', turned, true);
+    workspace.setValue(file, name, value, isException || isTurn);
   }
   inspect();
 }
@@ -260,8 +263,9 @@ async function compare(id) {
     if (result === current) showResult({ ...job, ...made, speed: 1, window: null, begins: job.begins + at / job.slowdown, excerpt: true, failed: unplayable });
   });
   Object.assign($('excerpt-at'), { max: Math.max(0, job.duration - 1), value: 0, onchange: excerpt });
-  $('excerpt-reason').textContent = job.is_stabilized ? 'The source is steadied as the result is.' : 'This browser cannot play the file or its source.';
-  if (job.is_stabilized) await excerpt();
+  const needsExcerpt = job.is_stabilized || job.is_rotated;
+  $('excerpt-reason').textContent = needsExcerpt ? 'The source is framed as the result is.' : 'This browser cannot play the file or its source.';
+  if (needsExcerpt) await excerpt();
   else showResult({ ...job, speed: 1 / job.slowdown, failed: job.video ? excerpt : unplayable });
 }
 

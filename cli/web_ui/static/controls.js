@@ -35,14 +35,14 @@ const KINDS = {
   },
 
   /** At Auto the thumb stands at the value that the server found, so that a nudge starts from there. */
-  slider({ label, range: [min, max, step], auto, auto_value: autoValue }) {
+  slider({ label, range: [min, max, step], auto, auto_value: autoValue, neutral }) {
     const input = make('input', { type: 'range', min, max, step }), output = make('output', { ariaLive: 'off' });
     const toggle = make('button', { type: 'button', className: 'auto', textContent: 'Auto', ariaLabel: `Auto ${label.toLowerCase()}` });
     const decimals = String(step).split('.')[1]?.length ?? 0;
     let isAuto = false, found;
     let isOutdated = false;
     function show() {
-      if (isAuto) input.value = found ?? min;
+      if (isAuto) input.value = found ?? neutral ?? min;
       output.value = isAuto && (found === undefined || isOutdated) ? '–' : Number(input.value).toFixed(decimals);
       input.ariaValueText = isAuto ? `Auto, ${found ?? 'not estimated'}` : output.value;
       toggle.ariaPressed = isAuto;

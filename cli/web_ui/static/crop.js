@@ -5,6 +5,7 @@ import * as settings from './settings.js';
 const canvas = $('crop'), box = $('crop-box');
 const LEAST_PX = 8, STEP_PX = 2, SHIFT_STEPS = 10, CLICK_PX = 4;  // even numbers keep chroma samples and fields aligned
 const EDGES = ['left', 'top', 'right', 'bottom'];  // the order of `edges`; number % 2 is the axis
+const RECTANGLE = /^(\d+)[x×](\d+)\+(\d+)\+(\d+)$/;
 let frame = null, found = null, edges = null, drawing = false, adjusting = false, began = () => {};
 
 export function onAdjust(callback) { began = callback; }
@@ -16,12 +17,25 @@ export function show(plan, always) {
 }
 
 export function showTyped() {
-  const text = settings.controls.crop.read().toLowerCase().replace(/\s/g, ''), typed = text.match(/^(\d+)[x×](\d+)\+(\d+)\+(\d+)$/);
+  const text = settings.controls.crop.read().toLowerCase().replace(/\s/g, ''), typed = text.match(RECTANGLE);
   const crop = typed ? [3, 4, 1, 2].map((group) => Number(typed[group])) : text === 'auto' ? found : drawing && frame && [0, 0, ...frame];
   canvas.hidden = !frame || !crop;
   if (canvas.hidden) return;
   const [left, top, width, height] = crop;
   draw([left, top, left + width, top + height].map((edge, number) => clamp(edge, 0, frame[number % 2])));
+}
+
+/** Return the crop that keeps the same part of the picture at another rotation; null if it is no rectangle. */
+export function turn(text, plan, degrees) {
+  const typed = text?.toLowerCase().replace(/\s/g, '').match(RECTANGLE);
+  if (!typed || !plan?.frame) return null;
+  let [width, height, left, top] = typed.slice(1).map(Number);
+  let whole = plan.frame;
+  for (let at = Number(plan.rotate); at !== degrees; at = (at + 90) % 360) {
+    [width, height, left, top] = [height, width, whole[1] - top - height, left];
+    whole = whole.toReversed();
+  }
+  return `${width}x${height}+${left}+${top}`;
 }
 
 const size = (of) => [of[2] - of[0], of[3] - of[1]];

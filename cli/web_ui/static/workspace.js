@@ -3,7 +3,8 @@ import { api } from './common.js';
 import * as settings from './settings.js';
 import { load, loadList, store, storeList } from './storage.js';
 
-const OF_ONE_SOURCE = ['crop', 'options.aspect'];  // they would spoil the files of another day
+const CORRECTIONS = ['aspect', 'rotate', 'brightness', 'white_balance', 'saturation', 'input_matrix', 'input_range'];
+const OF_ONE_SOURCE = ['crop', ...CORRECTIONS.map((name) => `options.${name}`)];  // they would spoil the files of another day
 const NOT_IN_PRESETS = ['container', 'image_format'];
 const LISTED = ['source', 'label', 'kind'];
 const SKIPPED = ['source', 'reason'];

@@ -1,0 +1,66 @@
+"""The live preview, the crop tool and the comparison follow a rotation and the corrections of the light."""
+
+import io
+
+import numpy as np
+import pytest
+from PIL import Image
+
+from tests.support.browser import LONG_MS, button, command_has, control, open_source, start, type_custom, until
+from tests.support.media_files import sample_image, write_video
+
+pytestmark = pytest.mark.browser
+
+
+def read_pane(page, name):
+    until(page, "document.querySelector('aside').ariaBusy === 'false' && document.querySelector('#updating').hidden")
+    address = page.locator(f".pane.{name} img").evaluate("image => image.src")
+    return np.asarray(Image.open(io.BytesIO(page.request.get(address).body())).convert("RGB"), float)
+
+
+@pytest.mark.parametrize("name", ["sideways.mp4", "sideways.png"])
+def test_the_live_frame_and_the_comparison_follow_each_correction(page, films, name):
+    write_video(films / "sideways.mp4", [0, 512], size=(48, 64))
+    Image.fromarray(sample_image(0, 48, 64)).save(films / "sideways.png")
+    control(page, "Model").select_option("none")
+    open_source(page, name, "x1")
+    control(page, "Live preview").check()
+    plain = read_pane(page, "after")
+    control(page, "Rotate").select_option("90")
+    for pane in ("before", "after"):
+        assert np.abs(read_pane(page, pane) - np.rot90(plain, -1)).mean() < 3
+    control(page, "Brightness").fill("1")
+    bright = read_pane(page, "after")
+    assert bright.mean() > plain.mean() + 3 and abs(read_pane(page, "before").mean() - plain.mean()) < 1
+    control(page, "White balance").fill("1")
+    warmer = (read_pane(page, "after") - bright).mean((0, 1))
+    assert warmer[0] > 0 > warmer[2]
+    control(page, "Saturation").fill("0")
+    assert np.ptp(read_pane(page, "after"), axis=2).max() <= 2
+    button(page, "Auto brightness").click()
+    assert control(page, "Brightness").input_value() == "0"
+
+    start(page)
+    button(page, f"Compare {name}").click(timeout=LONG_MS)
+    page.locator("#result").wait_for()
+    tag, side = ("video", "video") if name.endswith(".mp4") else ("img", "natural")
+    for pane in ("before", "after"):
+        until(page, f"(one => one.{side}Height > one.{side}Width)(document.querySelector('.{pane} {tag}'))")
+
+
+def test_a_crop_turns_with_its_file_and_other_files_stay(page, films):
+    write_video(films / "framed.mp4", [0, 512], size=(48, 64))
+    open_source(page, "clip.mp4")
+    open_source(page, "framed.mp4")
+    button(page, "Draw").click()
+    type_custom(page, "Crop", "32x16+4+8")
+    control(page, "Custom crop").press("Tab")
+    command_has(page, "--crop 32x16+4+8")
+    for degrees, crop in (("90", "16x32+24+4"), ("270", "16x32+8+28"), ("none", "32x16+4+8"), ("90", "16x32+24+4")):
+        control(page, "Rotate").select_option(degrees)
+        command_has(page, f"--crop {crop}")
+    assert read_pane(page, "after").shape[:2] == (64, 48)
+    assert page.locator("#crop-size").inner_text() == "16 × 32"
+    page.locator("#files .file", has_text="clip.mp4").click()
+    command_has(page, "clip.mp4")
+    assert "--rotate" not in page.locator("#command").input_value()
