@@ -1,8 +1,8 @@
 """Give a corrected picture the brightness back that it loses with the veil over its shadows."""
 
 import numpy as np
+from numpy.typing import NDArray
 
-from image_core.images import Values
 from image_core.upscalers.added_detail import ramp
 from osediff_video.color.curves import Curves
 from osediff_video.color.fading import Tones
@@ -22,10 +22,11 @@ def keep_brightness(curves: Curves, tones: Tones) -> Curves:
     if not curves.amount:
         return curves
     unveiling = curves._replace(amount=1.0, lift=1.0)
-    corrected = np.stack([unveiling.map_levels(tones.pixels[:, channel], channel) for channel in range(3)], 1)
+    pixels = tones.pixels.astype(np.float64)
+    corrected = np.stack([unveiling.map_levels(pixels[:, channel], channel) for channel in range(3)], 1)
     veil = float(LUMA @ curves.black)
     excess = max(0, veil - MOST_VEIL)
-    median = measure_median(tones.pixels)
+    median = measure_median(pixels)
     wanted = (median - excess) / (1 - excess)
     lift = np.clip(to_odds(wanted) / to_odds(measure_median(corrected)), 1 / MOST_LIFT, MOST_LIFT)
     is_lit = 1 - ramp(veil / median, NIGHT)
@@ -37,5 +38,5 @@ def to_odds(level: float) -> float:
     return level / (1 - level)
 
 
-def measure_median(colors: Values) -> float:
+def measure_median(colors: NDArray[np.float64]) -> float:
     return float(np.median(colors @ LUMA).clip(0.01, 0.99))

@@ -29,7 +29,7 @@ class Still(NamedTuple):
     image: ImageArray
 
 
-def encode_clip(before: Source, after: Source, slowdown: float) -> bytes:
+def encode_clip(before: Source, after: Source, slowdown: Fraction) -> bytes:
     """Return the beginning of two sources as H.264 in MP4, which every browser plays. Raises MediaError."""
     width, height = size = choose_size(after.info)
     results = takewhile(lambda still: still.time_s < CLIP_S, read_stills(after, size))
@@ -74,7 +74,7 @@ def reduce_frame(frame: Frame, info: VideoInfo, size: tuple[int, int]) -> ImageA
     return np.asarray(cv2.resize(image, size, interpolation=method), np.uint8)
 
 
-def pair_stills(sources: Iterator[Still], results: Iterator[Still], slowdown: float) -> Iterator[Still]:
+def pair_stills(sources: Iterator[Still], results: Iterator[Still], slowdown: Fraction) -> Iterator[Still]:
     """Yield each frame of the result beside the source's frame of that time."""
     shown = next(sources, None)
     if shown is None:
