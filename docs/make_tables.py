@@ -297,6 +297,7 @@ TABLES = {
     "blind": tabulate_blind_counts,
     "model_choice": tabulate_model_choice,
     "film_time": film_time,
+    "gpu": lambda: format_gpu_table(rows("gpu")),
     "images": images,
     "text": text,
     "temporal_filter": tabulate_temporal_filter,

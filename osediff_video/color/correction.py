@@ -1,11 +1,11 @@
 """Correct the brightness, the white balance and the saturation of a picture in SDR."""
 
 from functools import lru_cache
-from typing import NamedTuple, cast
+from typing import NamedTuple
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
+from numpy.typing import ArrayLike, NDArray
 
 from image_core.images import ImageArray, get_white, strips
 from image_core.options.upscale import UpscaleOptions
@@ -74,11 +74,11 @@ def build_table(correction: Correction, white: int) -> NDArray[np.uint16]:
         exposed = compress_highlights(balanced * gain, gain, BRIGHTNESS_KNEE)
     else:
         exposed = gain * balanced / (1 + (gain - 1) * balanced)  # that gain in the shadows, and none at white
-    return cast(NDArray[np.uint16], np.rint(65535 * exposed ** (1 / GAMMA)).astype(np.uint16)[None])
+    return np.rint(65535 * exposed ** (1 / GAMMA)).astype(np.uint16)[None]
 
 
-def compress_highlights(light: NDArray[np.float64], peak: NDArray[np.float64], knee: float) -> NDArray[np.float64]:
+def compress_highlights(light: NDArray[np.float64], peak: ArrayLike, knee: float) -> NDArray[np.float64]:
     """Map light from `knee` to `peak` smoothly onto the range from `knee` to 1."""
     excess = np.maximum(light - knee, 0)
-    bend = 1 / (1 - knee) - 1 / (peak - knee)
+    bend = 1 / (1 - knee) - 1 / np.subtract(peak, knee)
     return np.minimum(light, knee) + excess / (1 + bend * excess)
