@@ -93,6 +93,13 @@ def test_a_low_frame_rate_is_noticed(family, rate, factors):
 
 
 @pytest.mark.integration
+def test_a_turned_tape_gets_no_crop_of_the_wrong_edge(family):
+    write_clip(family / "a.mkv", [tear(SCENE, 6 * [8])] * 3, rate=25)
+    suggestions = plan_file(family / "a.mkv", settings={"rotate": "180"}).suggestions
+    assert not any(option.startswith("--crop") for option, _ in suggestions)
+
+
+@pytest.mark.integration
 def test_the_printed_commands_work_and_their_results_count(family):
     write_clip(family / "a.mkv", [tear(SCENE, 6 * [8])] * 3, rate=15)
     plain = "restore", family, "-o", "out", *PLAIN

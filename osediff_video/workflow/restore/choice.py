@@ -54,4 +54,6 @@ def drop_decided(suggestions: Iterable[tuple[str, str]], asked: Settings) -> tup
     decided = {spec.flag for name, spec in SPECS.items() if asked.names(name)}
     if asked.names(MODEL):
         decided.add(MODEL_FLAG)
+    if asked.video.rotate:  # a suggested crop describes the picture before it is turned
+        decided.add(SPECS["crop"].flag)
     return tuple((words, reason) for words, reason in suggestions if words.split()[0] not in decided)

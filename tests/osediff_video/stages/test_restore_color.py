@@ -242,7 +242,7 @@ def test_curves_are_stored_exactly():
 
 
 def test_a_scene_that_an_earlier_release_began_goes_on_without_a_lift():
-    assert parse_curves([[0.2, 0.1, 0.1], [1, 1, 1], [1, 1, 1], 0.5])[3:] == (0.5, 1)
+    assert parse_curves([[0.2, 0.1, 0.1], [1, 1, 1], [1, 1, 1], 0.5])[3:5] == (0.5, 1)
 
 
 @pytest.fixture
