@@ -96,6 +96,7 @@ class Ahead(Stage):
 def test_settings_that_wait_name_the_bound_that_they_keep(arguments):
     with pytest.raises(ValueError, match=r"^max_delay_frames: these settings need") as caught:
         upscale_frames(make_pan(1), model="none", max_delay_frames=2, **arguments)
+    assert str(caught.value).endswith(("Ahead", "dedot", "deflicker, despot", "stabilize"))
     needed = int(str(caught.value).split()[4].rstrip(","))
     assert measure_delay(make_pan(needed + 8), model="none", max_delay_frames=needed, **arguments) <= needed
 

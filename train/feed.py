@@ -7,12 +7,12 @@ from typing import Any
 from accelerate import Accelerator
 from torch.utils.data import Dataset
 
+from image_core.device.transfer import upload_tensor
 from train.batch import Batch
 from train.data.material import held_out_samples, open_material
 from train.data.pans.samples import PanSamples
 from train.data.samples import Sample, training_batches
 from train.item_random import ItemRandom
-from train.networks.upload import upload
 from train.progress import ReportActivity
 from train.prompts import TrainingPrompts
 from train.ring import held_out_pans, ring_batches
@@ -56,7 +56,7 @@ def feed_batches(
     )
     with closing(loader):
         for (step, draws), sample in zip(passes, loader, strict=True):
-            low, high = (upload(frames.flatten(0, 1), device) for frames in (sample.low, sample.high))
+            low, high = (upload_tensor(frames.flatten(0, 1), device) for frames in (sample.low, sample.high))
             yield Batch(low, high, prompts(sample.high, sample.caption), len(low) // config.batch, draws, step)
 
 

@@ -11,7 +11,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from train.networks.upload import upload
+from image_core.device.transfer import upload_tensor
 
 
 class ItemRandom:
@@ -26,16 +26,16 @@ class ItemRandom:
     def normal(self, purpose: str, shape: Sequence[int]) -> Tensor:
         """Return standard normal numbers, (B, *shape), float32."""
         drawn = [torch.randn(tuple(shape), generator=generator) for generator in self._generators(purpose)]
-        return upload(torch.stack(drawn), self.device)
+        return upload_tensor(torch.stack(drawn), self.device)
 
     def uniform(self, purpose: str, count: int) -> Tensor:
         """Return uniform numbers in [0, 1), (B, count), float32."""
         drawn = [torch.rand(count, generator=generator) for generator in self._generators(purpose)]
-        return upload(torch.stack(drawn), self.device)
+        return upload_tensor(torch.stack(drawn), self.device)
 
     def integers(self, purpose: str, low: int, high: int) -> Tensor:
         """Return uniform integers in [low, high), (B,), int64."""
-        return upload(torch.tensor(self.list_integers(purpose, low, high)), self.device)
+        return upload_tensor(torch.tensor(self.list_integers(purpose, low, high)), self.device)
 
     def list_integers(self, purpose: str, low: int, high: int) -> list[int]:
         """Return the same as `integers`, on the host."""

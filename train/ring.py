@@ -12,6 +12,7 @@ import torch
 from torch import Tensor
 from torch.utils.data import Dataset, default_collate
 
+from image_core.device.transfer import upload_tensor
 from train.batch import Batch
 from train.data.pans.flaws import SCALE
 from train.data.pans.samples import MARGIN_PX, Pan, PanSamples
@@ -19,7 +20,6 @@ from train.data.samples import Sample, training_batches
 from train.first_stage import FirstStage, upsample_start
 from train.item_random import ItemRandom
 from train.networks.crops import cut_squares
-from train.networks.upload import upload
 from train.settings.data import DataConfig
 
 CHUNK = 64
@@ -53,7 +53,7 @@ class Ring:
 
     def add(self, pans: Pan) -> None:
         """Restore a batch of pans from the loader, and put them in place of the oldest."""
-        pans = Pan(*(upload(part, self.device) for part in pans))
+        pans = Pan(*(upload_tensor(part, self.device) for part in pans))
         slots = torch.arange(self.end, self.end + len(pans.truth), device=self.device) % self.size
         self.truths.index_copy_(0, slots, pans.truth.permute(0, 3, 1, 2))
         self.doubled.index_copy_(0, slots, self.first_stage.restore(pans).half())

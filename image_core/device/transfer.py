@@ -26,6 +26,15 @@ def upload(arrays: Sequence[NDArray[Any]], device: torch.device | str) -> list[T
     return unpack(packed.to(device, non_blocking=kind == "cuda"), arrays)
 
 
+def upload_tensor(tensor: Tensor, device: torch.device) -> Tensor:
+    """Do as `upload` for a tensor, which a loader may have pinned already."""
+    if device.type != "cuda":
+        return tensor.to(device)
+    if not tensor.is_pinned():
+        tensor = torch.empty(tensor.shape, dtype=tensor.dtype, pin_memory=True).copy_(tensor)
+    return tensor.to(device, non_blocking=True)
+
+
 def download(tensors: Sequence[Tensor]) -> list[NDArray[Any]]:
     """Return tensors of one type as arrays, in one transfer."""
     flat = [tensor.detach().flatten() for tensor in tensors]

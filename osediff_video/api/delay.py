@@ -5,6 +5,7 @@ from dataclasses import replace
 from image_core.upscalers.interface import Upscaler
 from osediff_video.chain import build_pipeline
 from osediff_video.flow.duplicates import HELD_AHEAD
+from osediff_video.options.specs import list_scene_options
 from osediff_video.pipeline.damage_tracker import GROUP_FRAMES, LASTING_GROUPS
 from osediff_video.pipeline.pipeline import Pipeline
 from osediff_video.planning.method import resolve_temporal
@@ -68,7 +69,9 @@ def fit_delay(plan: VideoPlan, model: Upscaler, max_frames: int) -> VideoPlan:
 
 def check_fits(least: Pipeline, max_frames: int) -> None:
     if least.lookahead_frames > max_frames:
-        names = ", ".join(stage.name for stage in least.stages if stage.lookahead)
+        options = [spec.name for spec in list_scene_options(least.plan.options)]
+        own = [stage.name for stage in least.plan.stages if stage.lookahead]
+        names = ", ".join([*options, *own] or [stage.name for stage in least.stages if stage.lookahead])
         raise ValueError(
             f"max_delay_frames: these settings need {least.lookahead_frames}, got {max_frames}; raise it, or leave out "
             f"what waits for later frames: {names}"

@@ -7,8 +7,8 @@ from pathlib import Path
 import torch
 from torch import Tensor
 
+from image_core.device.transfer import upload_tensor
 from image_core.prompts.text_encoder import TextEncoder
-from train.networks.upload import upload
 
 CaptionEncoder = Callable[[Sequence[str]], Tensor]
 """Captions (B) to embeddings (B, L, D)."""
@@ -30,4 +30,4 @@ def caption_encoder(base: Path, device: torch.device) -> CaptionEncoder:
         return encoder.encode([caption]).cpu()
 
     # outside inference mode a copy is an ordinary tensor, which autograd may keep
-    return lambda captions: upload(torch.cat([read(caption) for caption in captions]), device)
+    return lambda captions: upload_tensor(torch.cat([read(caption) for caption in captions]), device)
