@@ -25,8 +25,8 @@ MAX_WARMTH = 2.5
 MAX_TINT = 0.5
 
 DARK_MEDIAN = (0.07, 0.25)
-"""Below this, a picture is a night or a title."""
-DARK_WHITE = 0.6
+DARK_WHITE = (0.2, 0.6)
+"""Below either, a picture is a night or a title."""
 MIN_SPREAD = 0.3
 """Of the midtones, as a share of their level. A dark program window has less."""
 
@@ -71,7 +71,8 @@ def measure_balance(tones: Tones) -> tuple[float, float]:
 def is_clearly_dark(tones: Tones) -> bool:
     """Return whether a picture is underexposed throughout. A night has lights, or is mostly black."""
     low, median, high, white = np.quantile(tones.pixels.max(axis=1), (0.25, 0.5, 0.75, 1 - WHITE_SHARE))
-    return bool(DARK_MEDIAN[0] < median < DARK_MEDIAN[1] and white < DARK_WHITE and high - low > MIN_SPREAD * median)
+    is_dim = DARK_MEDIAN[0] < median < DARK_MEDIAN[1] and DARK_WHITE[0] < white < DARK_WHITE[1]
+    return bool(is_dim and high - low > MIN_SPREAD * median)
 
 
 def is_clearly_tinted(tones: Tones) -> bool:

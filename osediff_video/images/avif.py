@@ -26,14 +26,15 @@ def read_deep_avif(data: bytes, loaded: Image.Image) -> tuple[Deep, Plane | None
     import av  # other images must not wait for it
 
     try:
-        with av.open(io.BytesIO(data)) as container:
+        with av.open(io.BytesIO(data), "r") as container:
             streams = container.streams.video
             columns = math.ceil(loaded.width / streams[0].width)
             count = columns * math.ceil(loaded.height / streams[0].height)
             tiles: dict[int, Deep] = {}
             for packet in container.demux(*streams[:count]):
                 for frame in packet.decode():
-                    tiles[packet.stream.index] = to_rgb(frame)
+                    assert isinstance(frame, av.VideoFrame)
+                    tiles[packet.stream_index] = to_rgb(frame)
         rows = [np.hstack([tiles[first + column] for column in range(columns)]) for first in range(0, count, columns)]
     except av.FFmpegError, LookupError, ValueError:
         return None

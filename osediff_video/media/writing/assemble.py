@@ -143,8 +143,8 @@ def assemble(assembly: Assembly, part: Path, suffix: str) -> Assembled:
             pad_transport_stream(part)
         return assembled
     except (av.FFmpegError, ValueError, OSError) as error:
-        if isinstance(error, REFUSALS) and others is not None and (revised := others.convert_refused()):
-            return assemble(replace(assembly, streams=revised), part, suffix)
+        if isinstance(error, REFUSALS) and others is not None and (converted := others.convert_refused()):
+            return assemble(replace(assembly, streams=converted), part, suffix)
         raise OutputError(
             f"{part}: joining the segments failed ({reason(error)}); all finished frames are kept: make room or "
             "choose another container and run again"

@@ -90,7 +90,7 @@ def find_wrong_track(
         path = Path(folder, "sample")
         path.write_bytes(written.getvalue())
         checks = check_audio(source, path, streams, WHOLE, (), moved_s, Sample().read)
-    failed = {check.index for check in checks if check.difference or check.excess_s > 0}
+    failed = {check.stream for check in checks if check.difference or check.excess_s > 0}
     return next((plan for plan in streams if plan.index in failed), None)
 
 
