@@ -54,8 +54,8 @@ from osediff_video.workflow.batch.task import Task
 @flag("strict")
 @on_done_option
 @size_options
-@flag("rotate", help="Turn the image clockwise by so many degrees, from how a viewer shows it.")
-@flag("crop", help="Part of the turned image to keep, such as 720x360+0+60; auto removes black bars.")
+@flag("rotate")
+@flag("crop")
 @model_options
 @threads_option
 @option(

@@ -175,12 +175,12 @@ class UpscaleOptions:
     )
     brightness: Control = option(
         0.0, help="Brighten or darken the source, in stops: 1 doubles the light. Black and white stay. auto lifts each "
-        "scene that is dark.", range=(-3, 3), short_help=True, per_scene=True,
+        "scene that is dark.", range=(-3, 3), per_scene=True,
         stage="correct the brightness", uses_cuts=True,
     )
     white_balance: Control = option(
         0.0, help="Make the source cooler or warmer, in stops of red against blue: about -1 takes the yellow out of "
-        "lamplight. auto removes the colour cast of each scene.", range=(-3, 3), short_help=True, per_scene=True,
+        "lamplight. auto removes the colour cast of each scene.", range=(-3, 3), per_scene=True,
         stage="correct the white balance", uses_cuts=True,
     )
     saturation: float = option(

@@ -25,7 +25,8 @@ SHORTER_S, LONGER_S = 0.05, 0.25
 class TrackCheck(NamedTuple):
     """Report on one track.
 
-    stream: its index in the source. offset_s: how much later it lies against the frames; None if that cannot be measured.
+    stream: its index in the source.
+    offset_s: how much later it lies against the frames; None if that cannot be measured.
     difference: a phrase on a wrong amount or start.
     """
 

@@ -160,7 +160,7 @@ class VideoOptions:
     )
     from_preset: str | None = field(default=None, compare=False)
     crop: str | None = option(
-        None, help="Part of the upright frame to keep: auto removes black bars. 720x360+0+60 is 720 wide and 360 "
+        None, help="Part of the upright picture to keep: auto removes black bars. 720x360+0+60 is 720 wide and 360 "
         "high, 0 from the left and 60 from the top.",
         metavar="auto|WxH+X+Y", choices=("auto", "none"), group=READING, short_help=True,
     )
@@ -251,9 +251,9 @@ class VideoOptions:
         range=(1, 15), metavar="PERCENT", group=RESTORATION, rare=True, ignored_if={"stabilize": False},
     )
     rotate: Converted[str | None, int] = option(
-        None, help="Turn the picture clockwise by so many degrees, from how a player shows it. --crop and --aspect "
-        "describe the turned picture.", unset="off", metavar="90|180|270", choices=("90", "180", "270", "none"),
-        convert=parse_rotation, group=PICTURE, short_help=True, images=True,
+        None, help="Turn the picture clockwise by so many degrees, from how it is shown now. A crop describes the "
+        "turned picture.", unset="off", metavar="90|180|270", choices=("90", "180", "270", "none"),
+        convert=parse_rotation, group=PICTURE, images=True,
     )
     input_matrix: Literal["auto", "bt601", "bt709", "bt2020"] = option(
         "auto", help="Colour matrix of a video whose tag is wrong, so that reds and greens look off.",

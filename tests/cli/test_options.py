@@ -350,7 +350,7 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
             def for_factor(self, _):
                 return self
 
-            def __call__(self, _, shape):
+            def upscale_arrays(self, _, shape):
                 calls["size"] = shape
                 return [np.zeros((*shape, 3), np.uint8)]
 
