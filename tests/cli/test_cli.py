@@ -396,7 +396,7 @@ def test_a_folder_of_images_goes_on_and_its_results_are_no_sources(tmp_path, mon
     assert made == {"a_x2.png", "b.png_x2.png", "b.jpg_x2.png"}
     (tmp_path / "a_x2.png").unlink()
     with monkeypatch.context() as patch:
-        patch.setattr("osediff_video.run.image.read_image", interrupted)
+        patch.setattr("osediff_video.run.image.read_source_image", interrupted)
         assert "to resume" in run(*words, code=1)
     kept = read_status(tmp_path / "b.jpg_x2.png")
     said = run(*words)
