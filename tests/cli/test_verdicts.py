@@ -186,7 +186,8 @@ def check_web_ui(model, settings, refusal, notes):
         elif name in chosen.lacks:
             shown = look().disabled[control_name(name)]
             labelled = (refusal or notes[0]).replace(chosen.name, label_model(chosen.name), 1)
-            assert shown.removeprefix("Not available: ").rstrip(".") in name_controls(labelled)
+            expected = "this model only resizes" if chosen.name == "none" else name_controls(labelled)
+            assert shown.removeprefix("Not available: ").rstrip(".") in expected
         else:
             shown, _ = judge(lambda _, look=look: look())
             assert (shown and shown.removeprefix("in.mkv: ")) == refusal  # a refusal of videos only names the file
