@@ -48,18 +48,6 @@ def test_real_grain_and_ringing_are_seen(shared, name, least):
     assert choose(read_picture(shared / "data" / "bench" / "RealSRSet_noref" / name)).denoise >= least
 
 
-def test_a_textured_jpeg_keeps_its_stripes_and_a_smooth_one_loses_its_ringing(shared):
-    photo = read_picture(shared / "data" / "faded" / "photo_e.jpg")
-    parasol = photo[176:240, 176:256]
-
-    def measure_stripes(controls):
-        (result,) = load_upscaler("lite-x2", UpscaleOptions(2, **controls._asdict()))([parasol])
-        return np.abs(np.diff(result[44:76, 20:90, 0].astype(int), 2, axis=0)).mean()
-
-    assert measure_stripes(choose(photo)) > 0.7 * measure_stripes(choose(photo)._replace(denoise=0.05))
-    assert choose(read_picture(shared / "data" / "bench" / "RealSRSet_noref" / "oldphoto6.png")).denoise >= 0.25
-
-
 @pytest.mark.parametrize("sigma_px", [0, 0.7, 1])
 def test_grain_of_any_size_is_seen_at_any_bit_depth(sigma_px):
     image = add_grain(building(144, 192), 11, sigma_px)

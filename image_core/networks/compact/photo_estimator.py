@@ -26,12 +26,6 @@ LEAST_SLOPE = 8
 STRIPED = 0.6, 0.75
 """Slats pass for ringing, and `denoise` would erase them. Over this share of stripes, noise stops counting."""
 
-NOISE_PER_COMPRESSION = 0.15
-TEXTURED = 2.5, 4.0
-GRAINY = 0.3, 0.6
-"""Ringing counts as noise, since it shows on skin and sky. In a textured picture it hides, and `denoise` would erase
-the texture with it. There, this much noise is discounted for each unit of compression, unless it is strong grain."""
-
 
 def estimate_image_damage(image: ImageArray, part: ImageArray | None = None) -> Controls | None:
     """Return the damage of an RGB image, or None if it is too small or too flat to tell. part: is tried first."""
@@ -41,17 +35,8 @@ def estimate_image_damage(image: ImageArray, part: ImageArray | None = None) -> 
     if patches is None:
         return None
     found = Controls(*load_estimator().amounts(patches).clip(0).tolist())
-    noise = found.denoise - NOISE_PER_HALOS * found.dehalo
-    is_hidden = np.interp(measure_texture(patches), TEXTURED, (0, 1)) * np.interp(noise, GRAINY, (1, 0))
-    noise -= is_hidden * NOISE_PER_COMPRESSION * found.deblock
-    noise *= np.interp(measure_stripes(patches), STRIPED, (1, 0))
+    noise = (found.denoise - NOISE_PER_HALOS * found.dehalo) * np.interp(measure_stripes(patches), STRIPED, (1, 0))
     return round_controls(found._replace(denoise=float(noise)))
-
-
-def measure_texture(patches: Floats) -> float:
-    """Return the coarse contrast that all but the calmest quarter of the patches' blocks have, in code values."""
-    blocks = 16 * patches[..., 16].reshape(len(patches), 6, 4, 6, 4)
-    return float(np.quantile(np.sqrt(np.square(blocks).mean((2, 4))), 0.25))
 
 
 def measure_stripes(patches: Floats) -> float:
