@@ -152,7 +152,7 @@ def upscale_image(
             factor = factor_between(source_size, result_size)
             is_published = as_published is not None
             loaded = load_for_job(model, settings, None, factor, backend, tell, bool(video.size), is_published, origin)
-            return loaded.with_callbacks(tell, passes if progress else None)
+            return loaded.with_callbacks(tell, passes) if progress else loaded
 
         advance(0.0)
         if origin is None:

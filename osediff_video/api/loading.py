@@ -50,13 +50,15 @@ def adopt_module(
     if isinstance(model, TorchModel | PipelineModel):
         return load_upscaler(model, options, report=report, **backend._asdict()), None
     if isinstance(model, Upscaler):
-        own = model.with_callbacks(report or model.report)
+        own = model if report is None or report == model.report else model.with_callbacks(report)
         return own if options is None else own.with_changes(options), None
     return model, options
 
 
 def choose_report(model: Model, report: Callable[[str], None] | None) -> Callable[[str], None]:
     """Return what gets the messages of a call: the log, and its own function or else that of a loaded model."""
+    if report is None and isinstance(model, Upscaler) and model.has_user_code:
+        return model.report  # another would need a copy of the model, which may count on its own state
     return log_reports(report or (model.report if isinstance(model, Upscaler) else None))
 
 

@@ -99,6 +99,8 @@ def test_a_list_of_cuts(tmp_path):
 
 
 class Counting(PlainResize):
+    has_user_code = True  # the job then runs this object and no copy
+
     def __init__(self, scale=1.0):
         super().__init__(scale)
         self.seen = 0
