@@ -94,6 +94,7 @@ def finish_job(plan: VideoPlan, job: Job, progress: PassProgress, complete: Comp
         track, track_notes = video_track(plan, job.folder, segments, progress)
         announce("writing the result")
         assembled = join_segments(assembly_of(plan, track, cut, jumps, made), part, plan)
+        job.check_sources()  # the verification reads the same streams again
         announce("verifying the result")
         streams = assembled.streams
         notes += [*track_notes, *assembled.notes, *describe_revisions(plan, streams)]
