@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 import cv2
 import numpy as np
-from numpy.typing import ArrayLike, NDArray
+from numpy.typing import NDArray
 
 from image_core.images import ImageArray, get_white, strips
 from image_core.options.upscale import UpscaleOptions
@@ -77,8 +77,8 @@ def build_table(correction: Correction, white: int) -> NDArray[np.uint16]:
     return np.rint(65535 * exposed ** (1 / GAMMA)).astype(np.uint16)[None]
 
 
-def compress_highlights(light: NDArray[np.float64], peak: ArrayLike, knee: float) -> NDArray[np.float64]:
+def compress_highlights(light: NDArray[np.float64], peak: float | NDArray[np.float64], knee: float) -> NDArray[np.float64]:
     """Map light from `knee` to `peak` smoothly onto the range from `knee` to 1."""
     excess = np.maximum(light - knee, 0)
-    bend = 1 / (1 - knee) - 1 / np.subtract(peak, knee)
+    bend = 1 / (1 - knee) - 1 / (peak - knee)
     return np.minimum(light, knee) + excess / (1 + bend * excess)
