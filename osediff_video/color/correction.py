@@ -77,7 +77,9 @@ def build_table(correction: Correction, white: int) -> NDArray[np.uint16]:
     return np.rint(65535 * exposed ** (1 / GAMMA)).astype(np.uint16)[None]
 
 
-def compress_highlights(light: NDArray[np.float64], peak: float | NDArray[np.float64], knee: float) -> NDArray[np.float64]:
+def compress_highlights(
+    light: NDArray[np.float64], peak: float | NDArray[np.float64], knee: float
+) -> NDArray[np.float64]:
     """Map light from `knee` to `peak` smoothly onto the range from `knee` to 1."""
     excess = np.maximum(light - knee, 0)
     bend = 1 / (1 - knee) - 1 / (peak - knee)
