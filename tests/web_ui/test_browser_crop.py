@@ -148,7 +148,7 @@ def test_the_picture_takes_the_shape_that_aspect_gives_it(page):
 
 
 def test_an_untagged_tape_capture_is_shown_as_planned_and_the_preset_can_be_overridden(page, films):
-    write_clip(films / "tape.mkv", [np.full((480, 720, 3), 128, np.uint8)] * 2)
+    write_clip(films / "tape.mkv", [np.full((480, 720, 3), 128, np.uint8)] * 2, rate=30)
     open_source(page, "tape.mkv", "auto")
     shown_in(page.locator("#output-format"), "1440x1080")
     button(page, "Use 16:9").click()
