@@ -82,7 +82,7 @@ def grid(corner: str, cells: dict[tuple[str, str], str]) -> str:
 
 
 def medians(row: Row) -> str:
-    return f"{row['luma']['median']:+z.1f} dB, {row['lpips']['median']:+.0f} %"
+    return f"{row['luma']['median']:+z.1f} dB, {row['lpips']['median']:+z.0f} %"
 
 
 def choice_name(model: str, scale: float) -> str:
@@ -141,7 +141,7 @@ def film_time() -> str:
 def tabulate_harm() -> str:
     """Gains over Lanczos on scenes that mislead the automatic controls."""
     body = [
-        [choice_name(row["method"], row["scale"]), f"{row['luma']['median']:+.2f}", f"{row['worst']:+z.2f}"]
+        [choice_name(row["method"], row["scale"]), f"{row['luma']['median']:+z.2f}", f"{row['worst']:+z.2f}"]
         for row in rows("harm")
     ]
     return table(["model", "median, dB", "worst scene, dB"], body)
@@ -149,7 +149,7 @@ def tabulate_harm() -> str:
 
 def small_factors() -> str:
     """Median gains over Lanczos on compressed video, by factor."""
-    forms = {"luma": "+.2f", "lpips": "+.0f", "flicker": ".2f", "vmaf": "+.1f"}
+    forms = {"luma": "+z.2f", "lpips": "+z.0f", "flicker": ".2f", "vmaf": "+z.1f"}
     body = []
     for row in rows("small_factors"):
         scale = float(row["case"].split()[0].removeprefix("x"))
