@@ -382,7 +382,7 @@ def test_a_pattern_that_matches_one_image_writes_into_a_folder(tmp_path):
     assert [path.name for path in (tmp_path / "restored").iterdir()] == ["a_x2.png"]
 
 
-def interrupted(_):
+def interrupted(*_):
     raise KeyboardInterrupt
 
 
