@@ -140,4 +140,6 @@ def decode_transfer(signal: NDArray[Any], transfer: int) -> NDArray[Any]:
 def to_xyz(primaries: tuple[tuple[float, float], ...]) -> NDArray[np.float64]:
     """Return the matrix from linear RGB to CIE XYZ, with the white of D65."""
     points = np.array([(x / y, 1, (1 - x - y) / y) for x, y in (*primaries, D65)]).T
-    return cast(NDArray[np.float64], points[:, :3] * np.linalg.solve(points[:, :3], points[:, 3]))
+    columns = points[:, :3]
+    weights = np.linalg.solve(columns, points[:, 3])  # inside the product, mypy takes minutes over it
+    return cast(NDArray[np.float64], columns * weights)
