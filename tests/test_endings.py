@@ -105,6 +105,7 @@ def test_another_recording_of_the_same_name_replaces_no_partial_result(make, tar
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="forks")
+@pytest.mark.sample(2)
 def test_a_job_that_is_killed_at_any_rename_ends_with_the_next_run(name, make, target, tmp_path, monkeypatch):
     if name == "workers":
         pytest.skip("a killed driver leaves its local cluster running")

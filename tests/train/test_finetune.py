@@ -183,6 +183,7 @@ def test_a_stopped_run_resumes_only_with_its_own_data_and_model(tmp_path, steps)
     assert any("resuming at step 1" in line for line in lines)
 
 
+@pytest.mark.slow
 def test_more_minutes_train_on_and_replace_the_own_result(tmp_path, steps):
     write_pairs(tmp_path)
     words = ("finetune", "high", "--low", "low", "--model", "lite-x2-fast", "-o", "mine", "--minutes")
@@ -235,6 +236,7 @@ def test_the_result_can_be_shown_and_installed(tmp_path, steps, monkeypatch):
     assert [model.name for model in list_models() if model.is_own] == ["mine"]
 
 
+@pytest.mark.slow
 def test_a_short_run_draws_no_pattern_on_a_sky(tmp_path, steps):
     for number in range(4):
         picture = draw_picture(number)

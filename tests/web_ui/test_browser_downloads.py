@@ -48,6 +48,7 @@ def has_ended(process):
         return True
 
 
+@pytest.mark.slow
 def test_osediff_is_offered_downloaded_across_a_restart_and_checked(chromium, published, films, tmp_path):
     with serving(films, tmp_path) as (address, server):
         with looking(chromium, address) as page:

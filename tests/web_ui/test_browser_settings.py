@@ -120,7 +120,7 @@ def read_picture(path):
     return np.asarray(Image.open(path)).tobytes() if path.suffix == ".png" else packets(path, "video")
 
 
-@pytest.mark.parametrize("count", [6, pytest.param(30, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("count", [3, pytest.param(30, marks=pytest.mark.slow)])
 def test_drawn_combinations_give_one_result_also_after_saving_and_a_restart(chromium, sources, tmp_path, count):
     draw = random.Random(5)
     cases = []

@@ -83,7 +83,9 @@ def test_another_pid_loses_nothing_in_a_part_a_split_job_or_a_camcorder_file(tmp
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize(("silent_s", "restarts"), [(2, False), (2, True), (130, False)])
+@pytest.mark.parametrize(
+    ("silent_s", "restarts"), [(2, False), (2, True), pytest.param(130, False, marks=pytest.mark.slow)]
+)
 def test_a_track_that_begins_late_is_kept(silent_s, restarts, tmp_path):
     second = Tone(1320, "ac3", layout="5.1", language="deu")
     parts = Part(silent_s, size=(16, 16)), Part(2, (Tone(), second), size=(16, 16))
