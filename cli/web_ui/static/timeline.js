@@ -2,7 +2,7 @@
 import { $, clock } from './common.js';
 
 const THUMBNAILS = 12, SHORTEST_S = 0.2;
-let file = null, duration = 0, picked = () => {};
+let file = null, duration = 0, rotation = 0, loads = 0, picked = () => {};
 
 export function onPick(callback) { picked = callback; }
 
@@ -11,12 +11,13 @@ const encoded = (path) => [...path].map((sign) => (/^[\udc80-\udcff]$/.test(sign
 export const locateVideo = (source) => `video?path=${encoded(source)}`;
 export const pictureOf = (source, at) => `picture?path=${encoded(source)}&at=${at.toFixed(3)}`;
 
-/** Show the selection of a file, {source, start, end, trim}, which is changed in place. track: null hides the timeline. */
-export function show(shown, track) {
+/** Show the selection of a file, {source, start, end, trim}, which is changed in place. track: null hides the timeline. rotate: in degrees. */
+export function show(shown, track, rotate = 0) {
   $('timeline').hidden = !track;
   $('trim').checked = Boolean(shown?.trim);
-  if (!track || shown === file) return;
+  if (!track || (shown === file && rotate === rotation)) return;
   file = shown;
+  rotation = rotate;
   duration = $('start').max = $('end').max = track.duration;
   select(file.start ?? track.start, file.end ?? track.end);
   loadThumbnails(file);
@@ -24,10 +25,11 @@ export function show(shown, track) {
 
 /** One at a time, so that they do not use up the browser's connections. */
 async function loadThumbnails(of) {
+  const load = ++loads;  // a later one ends this one
   $('thumbnails').replaceChildren();
-  for (let number = 0; number < THUMBNAILS && of === file; number++) {
+  for (let number = 0; number < THUMBNAILS && load === loads; number++) {
     const image = Object.assign(new Image(), { alt: '', draggable: false });
-    image.src = pictureOf(of.source, duration * (number + 0.5) / THUMBNAILS);
+    image.src = `${pictureOf(of.source, duration * (number + 0.5) / THUMBNAILS)}&rotate=${rotation}`;
     $('thumbnails').append(image);
     await image.decode().catch(() => {});
   }
