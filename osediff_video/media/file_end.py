@@ -2,8 +2,10 @@
 
 import re
 import struct
+from collections import deque
 from collections.abc import Mapping
 from fractions import Fraction
+from itertools import pairwise
 from typing import NamedTuple
 
 from av.packet import Packet
@@ -17,6 +19,8 @@ UNKNOWN_AVI_FRAMES = 1 << 30  # FFmpeg's count where it cannot seek back to the 
 SECTOR_BYTES = 2048
 TRANSPORT_BYTES = (188, 192, 204)
 HEAD_BYTES = 4096
+SCAN_BYTES = 1 << 22
+RECENT_FRAMES = 32  # twice as many as H.264 may reorder
 
 SIZED, UNSIZED = ("matroska,webm", "asf", "flv"), ("mxf", "rm", "ivf")
 """Formats that state a duration, with a size and without. Of the latter, the duration is the only evidence."""
@@ -50,6 +54,7 @@ class FileEnd:
         self.video_s = self.all_s = Fraction(0)
         self.stays_until_s: Fraction | None = None
         self.last = Packet()
+        self.recent: deque[tuple[int, int]] = deque(maxlen=RECENT_FRAMES)  # when each is decoded, and shown
 
     def see(self, packet: Packet, is_video: bool) -> None:
         """Note a packet; one that is empty counts too, but for that at the end, which has no time."""
@@ -59,6 +64,8 @@ class FileEnd:
             if is_video:
                 self.count += 1
                 self.video_s = max(self.video_s, end_of(packet))
+                if packet.dts is not None and packet.pts is not None:
+                    self.recent.append((packet.dts, packet.pts))
 
     def shortfall(self, size: int | None, whole_s: Fraction, jumped: bool) -> Shortfall | None:
         """Return what is missing, if any. size, whole_s: of the file. jumped: its times start again somewhere."""
@@ -67,6 +74,8 @@ class FileEnd:
         listed = len(self.stream.index_entries)  # of these FFmpeg reads what the edit list shows, fragments included
         if "mov" in self.name and not self.sought and self.count < listed - COUNT_TOLERANCE:
             return Shortfall(f"the index lists {listed} frames, the file holds {self.count}", stated_s)
+        if self.name == "mpegts" and self.lacks_reordered_frames() and self.stops_within_packet(size):
+            return Shortfall(f"the file stops at {float(self.video_s):.2f} s, and lacks frames before its last")
         if stated_s is None:
             is_cut = self.stops_within_frame(size)
             return Shortfall(f"the file stops within a frame, at {float(self.video_s):.2f} s") if is_cut else None
@@ -77,6 +86,13 @@ class FileEnd:
         if self.stated_bytes and (is_short or self.name == "avi"):  # FFmpeg passes over the empty chunks of a still
             self.stays_until_s = stated_s
         return None
+
+    def is_only_trailer(self, size: int | None) -> bool:
+        """Return whether the bytes at which the demuxer gave up follow a whole Y4M. Of a pipe they are not known."""
+        if self.name != "yuv4mpegpipe" or not size or not self.holes.path.is_file() or self.stops_within_frame(size):
+            return False
+        starts = range(self.holes.end_byte, size, SCAN_BYTES)
+        return not any(b"FRAME" in self.holes.read(start, SCAN_BYTES + len(b"FRAME")) for start in starts)
 
     def compare_length(self, whole_s: Fraction) -> tuple[Fraction, Fraction | None]:
         """Return where the video, or else the longest stream, ends; and where the header says so, if it does."""
@@ -123,6 +139,21 @@ class FileEnd:
         most = MOST_HEADER_BYTES if self.name in (*FRAME_STARTS, "avi") else padding
         near = self.holes.read(end_byte - MOST_HEADER_BYTES, 2 * MOST_HEADER_BYTES)
         return size - end_byte > most and not ENDINGS.search(near)
+
+    def lacks_reordered_frames(self) -> bool:
+        """Return whether the last frames leave a gap for others, which would have been stored after them."""
+        steps = [later - earlier for (earlier, _), (later, _) in pairwise(self.recent)]
+        if not steps or min(steps) <= 0:
+            return False
+        shown = sorted(pts for _, pts in self.recent)
+        gaps = [later - earlier for earlier, later in pairwise(shown) if later > self.recent[-1][0]]
+        return max(gaps, default=0) > 1.75 * max(steps)  # soft telecine shows a frame 1.5 times as long
+
+    def stops_within_packet(self, size: int) -> bool:
+        """Return whether a transport stream ends with a part of a packet, of any of its streams."""
+        tail = self.holes.read(size - 3 * max(TRANSPORT_BYTES), 3 * max(TRANSPORT_BYTES))[::-1]
+        stubs = range(TRANSPORT_BYTES[0] - 1)
+        return any(tail[at::length].startswith(b"GGG") for length in TRANSPORT_BYTES for at in stubs)
 
     def stops_within_frame(self, size: int) -> bool:
         """Return whether the data stops within a frame, at the end of the file or before bytes that give none."""

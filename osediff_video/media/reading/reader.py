@@ -308,7 +308,7 @@ class VideoSource:
                     end.see(packet, is_video=False)
             shortfall = end.shortfall(container.size, Fraction(container.duration or 0, av.time_base), bool(self.jumps))
         except UnreadableError as error:
-            shortfall = Shortfall(str(error))
+            shortfall = None if end.is_only_trailer(container.size) else Shortfall(str(error))
         # where recordings were joined, the counters of a transport stream break too
         joins = [float(jump.at_s - self.info.begins_s) for jump in self.jumps]
         self.faults.corrupt_s = [at for at in self.faults.corrupt_s if all(abs(at - join) > 1 for join in joins)]

@@ -7,6 +7,7 @@ from fractions import Fraction
 from functools import cache
 from types import SimpleNamespace
 
+import av
 import numpy as np
 import pytest
 from PIL import Image
@@ -270,3 +271,27 @@ def test_frames_that_a_damaged_source_never_gives_do_not_fail_the_verification(e
     with skipping([6]):
         result = copy(source, tmp_path / "out.mkv", LOSSLESS, deinterlace="off")
     assert result.verification.ok and result.faults.lost_s == pytest.approx(hole.lost_s + 0.2, abs=0.05)
+
+
+@pytest.mark.parametrize("filler", [bytes(200_000), np.random.default_rng(0).bytes(200_000)], ids=["zeros", "noise"])
+@pytest.mark.parametrize("frames_after", [0, 3])
+def test_bytes_after_a_y4m_are_a_loss_only_before_more_frames(tmp_path, filler, frames_after):
+    frame = b"FRAME\n" + b"\x80" * (64 * 48 * 3 // 2)
+    data = b"YUV4MPEG2 W64 H48 F25:1 Ip C420\n" + frame * 10 + filler + frame * frames_after
+    faults, count = read_faults(tmp_path / "in.y4m", data)
+    assert count >= 10 and faults.is_complete == (not frames_after)
+
+
+def test_a_transport_stream_cut_within_another_packet_has_lost_its_reordered_frames(tmp_path):
+    whole = tmp_path / "whole.ts"
+    options = {"x264-params": "bframes=2:b-adapt=0:scenecut=0"}
+    write_video(whole, list(range(10)), time_base=Fraction(1, 25), codec="libx264", images=NOISE, options=options)
+    with av.open(str(whole)) as container:
+        packets = [(packet.pos, packet.pts) for packet in container.demux(video=0) if packet.size]
+    data, stub, found = whole.read_bytes(), b"G\x1f\xff\x10" + b"\xff" * 90, set()
+    for count, end_byte in enumerate([*(position for position, _ in packets[4:]), len(data)], 4):
+        lacks_frames = {pts for _, pts in packets[:count]} != set(sorted(pts for _, pts in packets)[:count])
+        found.add(lacks_frames)
+        assert bool(read_faults(tmp_path / f"{count}.ts", data[:end_byte] + stub)[0].cut_short) == lacks_frames
+        assert not read_faults(tmp_path / f"live{count}.ts", data[:end_byte])[0].cut_short
+    assert found == {False, True}
