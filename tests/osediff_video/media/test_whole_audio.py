@@ -12,6 +12,7 @@ import pytest
 
 from image_core.errors import OutputError
 from osediff_video.media import audio, remux
+from osediff_video.media.container import open_container, readable_packets
 from osediff_video.options.encoding import Encoding
 from tests.osediff_video.job.test_job import stopped_copy
 from tests.support.media_files import copy
@@ -184,6 +185,21 @@ def test_a_recording_that_begins_within_an_ac3_frame_keeps_its_audio(tmp_path, s
     result = copy(source, tmp_path / "out.mp4", FAST, audio=codec, deinterlace="off")
     assert result.verification.ok and list_codecs(result.target) == ["ac3" if codec == "copy" else codec]
     check_audio(source, result.target)
+
+
+def read_audio_packets(path):
+    with open_container(path) as container:
+        return [(bytes(one), one.pts) for one in readable_packets(container, container.streams.audio) if one.size]
+
+
+@pytest.mark.parametrize("codec", ["mp2", "libmp3lame", "ac3", "dca"])
+def test_a_cut_recording_gives_only_whole_audio_frames_at_their_times(tmp_path, codec):
+    ffmpeg(tmp_path, f"{VIDEO} {noise(0, 5)} -c:v mpeg2video -g 3 -c:a {codec} -ac 2 -strict -2 whole.vob")
+    whole, data = read_audio_packets(tmp_path / "whole.vob"), (tmp_path / "whole.vob").read_bytes()
+    for sectors in range(1, 25):
+        (tmp_path / "in.vob").write_bytes(data[2048 * sectors :])
+        rest = read_audio_packets(tmp_path / "in.vob")
+        assert rest == whole[-len(rest) :], sectors
 
 
 @pytest.mark.pairwise
