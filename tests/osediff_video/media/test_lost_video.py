@@ -282,7 +282,8 @@ def test_bytes_after_a_y4m_are_a_loss_only_before_more_frames(tmp_path, filler, 
     assert count >= 10 and faults.is_complete == (not frames_after)
 
 
-def test_a_transport_stream_cut_within_another_packet_has_lost_its_reordered_frames(tmp_path):
+@pytest.mark.parametrize("zeros", [0, 70_001])
+def test_a_transport_stream_cut_within_another_packet_has_lost_its_reordered_frames(tmp_path, zeros):
     whole = tmp_path / "whole.ts"
     options = {"x264-params": "bframes=2:b-adapt=0:scenecut=0"}
     write_video(whole, list(range(10)), time_base=Fraction(1, 25), codec="libx264", images=NOISE, options=options)
@@ -292,6 +293,20 @@ def test_a_transport_stream_cut_within_another_packet_has_lost_its_reordered_fra
     for count, end_byte in enumerate([*(position for position, _ in packets[4:]), len(data)], 4):
         lacks_frames = {pts for _, pts in packets[:count]} != set(sorted(pts for _, pts in packets)[:count])
         found.add(lacks_frames)
-        assert bool(read_faults(tmp_path / f"{count}.ts", data[:end_byte] + stub)[0].cut_short) == lacks_frames
-        assert not read_faults(tmp_path / f"live{count}.ts", data[:end_byte])[0].cut_short
+        faults, _ = read_faults(tmp_path / f"{count}.ts", data[:end_byte] + stub + bytes(zeros))
+        assert bool(faults.cut_short) == lacks_frames
+        assert not read_faults(tmp_path / f"live{count}.ts", data[:end_byte] + bytes(zeros))[0].cut_short
     assert found == {False, True}
+
+
+@pytest.mark.parametrize("zeros", [0, 70_001])
+@pytest.mark.parametrize("muxer", ["", "-mpegts_m2ts_mode 1", "-streamid 0:0x147"], ids=["188", "192", "PID like sync"])
+def test_a_transport_stream_has_lost_video_only_if_cut_within_a_packet(tmp_path, muxer, zeros):
+    hevc = "-c:v libx265 -x265-params log-level=none:pools=1"  # whose decoder does not notice a cut
+    ffmpeg(tmp_path, f"-f lavfi -i testsrc2=s=64x48:d=0.8,noise=alls=60:allf=t {hevc} {muxer} whole.ts")
+    data, length = (tmp_path / "whole.ts").read_bytes(), 192 if "m2ts" in muxer else 188
+    with av.open(str(tmp_path / "whole.ts")) as container:
+        starts = [packet.pos // length * length for packet in container.demux(video=0) if packet.size]
+    for start in starts[8:14]:
+        assert read_faults(tmp_path / f"{start}.ts", data[: start + 100] + bytes(zeros))[0].cut_short
+        assert not read_faults(tmp_path / f"live{start}.ts", data[:start] + bytes(zeros))[0].cut_short
