@@ -17,6 +17,7 @@ import torch
 from PIL import Image
 from torch.utils.data import DataLoader
 
+from image_core.kernel.generator import ArrayUNet
 from osediff_video import (
     OSEDiffPipeline,
     UpscaleOptions,
@@ -98,6 +99,23 @@ def test_progress_cancels_an_image_and_leaves_no_file_and_a_usable_model(name):
         assert caught.value is error
     assert [path.name for path in Path().iterdir()] == ["in.png"]
     assert upscale_image("in.png", model=model).is_file()
+
+
+def test_progress_cancels_lite_within_its_unet(monkeypatch):
+    entered, original = [], ArrayUNet.from_level
+
+    def from_level(self, level, features):
+        entered.append(level)
+        return original(self, level, features)
+
+    def cancel(_):
+        if entered:
+            raise TimeoutError
+
+    monkeypatch.setattr(ArrayUNet, "from_level", from_level)
+    with pytest.raises(TimeoutError):
+        upscale_image(IMAGE, model="lite", engine="kernel", progress=cancel)
+    assert entered == [0]
 
 
 @pytest.mark.parametrize("name", MODELS)

@@ -18,6 +18,7 @@ from image_core.engines.compact_kernel import KernelDoubler, KernelRestoration, 
 from image_core.engines.interface import Convolutions, Engine, ImageNetwork, Progress, Step, StepNetwork
 from image_core.engines.runner import Span, StepRunner
 from image_core.images import Values, check_finite
+from image_core.kernel.array_layers import BEFORE_LAYER
 from image_core.kernel.binding import Binding
 from image_core.kernel.feedforward import Conv, Feedforward
 from image_core.kernel.generator import ArrayGenerator, stack_arrays
@@ -154,6 +155,11 @@ class KernelGenerator(StepRunner):
 
     def download(self, images: Sequence[Values], step: Step) -> Sequence[Values]:  # noqa: ARG002
         return [check_finite(image, index) for index, image in enumerate(images)]
+
+    def predict_clean(self, image: Values, step: Step) -> Values:
+        """Encode and take the step, on the whole image. The share stays, but its callback can cancel at each layer."""
+        with BEFORE_LAYER.set(partial(step.progress, 0.0)):
+            return super().predict_clean(image, step)
 
     def decode(self, latent: Values, image: Values, step: Step) -> Sequence[Values]:
         decode = self.select_generator(step, image).autoencoder.decode

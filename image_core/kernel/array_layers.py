@@ -2,10 +2,15 @@
 
 import ctypes
 import math
+from collections.abc import Callable
+from contextvars import ContextVar
 
 import numpy as np
 
 from image_core.kernel.binding import CHANNELS, RESULTS, Binding, Floats, allocate_aligned, pointer
+
+BEFORE_LAYER: ContextVar[Callable[[], None]] = ContextVar("before_layer", default=lambda: None)
+"""Called before each convolution, so that it can cancel a network that takes seconds by raising."""
 
 
 def reuse_buffer(buffers: dict[str, Floats], name: str, *shape: int) -> Floats:
@@ -43,6 +48,7 @@ class ArrayConv:
 
     def __call__(self, image: Floats, silu: bool = False, into: Floats | None = None) -> Floats:
         """Return the convolution or its SiLU. into: an image that the result is added to, in place."""
+        BEFORE_LAYER.get()()
         image = self.unfold_patches(image) if self.unfolds else image
         (height, width, inputs), outputs, binding = image.shape, len(self.bias), self.binding
         output = allocate_array(height, width, outputs) if into is None else into
