@@ -20,7 +20,7 @@ def read_pane(page, name):
 
 @pytest.mark.parametrize("name", ["sideways.mp4", "sideways.png"])
 def test_the_live_frame_and_the_comparison_follow_each_correction(page, films, name):
-    write_video(films / "sideways.mp4", [0, 512], size=(48, 64))
+    write_video(films / "sideways.mp4", [512 * n for n in range(12)], size=(48, 64))
     Image.fromarray(sample_image(0, 48, 64)).save(films / "sideways.png")
     control(page, "Model").select_option("none")
     open_source(page, name, "x1")
@@ -29,6 +29,9 @@ def test_the_live_frame_and_the_comparison_follow_each_correction(page, films, n
     control(page, "Rotate").select_option("90")
     for pane in ("before", "after"):
         assert np.abs(read_pane(page, pane) - np.rot90(plain, -1)).mean() < 3
+    if name.endswith(".mp4"):
+        thumbnails = "[...document.querySelectorAll('#thumbnails img')]"
+        until(page, f"{thumbnails}.filter(one => one.naturalHeight > one.naturalWidth).length === 12")
     control(page, "Brightness").fill("1")
     bright = read_pane(page, "after")
     assert bright.mean() > plain.mean() + 3 and abs(read_pane(page, "before").mean() - plain.mean()) < 1

@@ -50,7 +50,7 @@ function render() {
   models.showChosen(Boolean(valid) && !busy, planning ? undefined : plan?.model);
   $('analyzing').hidden = !file || Boolean(plan);
   Object.assign($('crop-draw'), { disabled: !plan?.frame, ariaPressed: drawing });
-  timeline.show(file, result ? null : plan?.timeline, plan?.rotate);
+  timeline.show(file, result ? null : plan?.timeline, plan?.rotate ?? 0);
   $('result').hidden = !result;
   $('preview').disabled = $('still').disabled = !valid || busy;
   renderFiles();

@@ -12,7 +12,7 @@ export const locateVideo = (source) => `video?path=${encoded(source)}`;
 export const pictureOf = (source, at) => `picture?path=${encoded(source)}&at=${at.toFixed(3)}`;
 
 /** Show the selection of a file, {source, start, end, trim}, which is changed in place. track: null hides the timeline. rotate: in degrees. */
-export function show(shown, track, rotate = 0) {
+export function show(shown, track, rotate) {
   $('timeline').hidden = !track;
   $('trim').checked = Boolean(shown?.trim);
   if (!track || (shown === file && rotate === rotation)) return;
