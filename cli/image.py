@@ -6,7 +6,6 @@ from pathlib import Path
 from typing import Any
 
 import click
-from click.core import ParameterSource
 
 from cli.flags import flag
 from cli.help import MODEL, OUTPUT, UNCERTAINTY, command, option
@@ -111,8 +110,6 @@ def read_image_settings(output: Path | None, values: dict[str, Any]) -> Task:
     options = image_options(values)
     size = values["size"]
     preset = preset_settings().get("from_preset")
-    if click.get_current_context().get_parameter_source("crop") == ParameterSource.DEFAULT_MAP:
-        values["crop"] = None  # that of a preset is for its videos
     try:
         named = {name: values[name] for name in ("size", "record", "strict", "rotate", "crop")}
         video = VideoOptions(**named, from_preset=preset)

@@ -63,6 +63,8 @@ def watch(
     runner = Runner(models, printer, only_below=library.only_below, between=library.between, on_done=on_done)
     runner.load_model(settings)  # a missing model is reported now, not when a file arrives
     say(f"{folder}: watched; results go to {output}")
+    if settings.video.crop:
+        say("note: only videos are cropped, since both kinds may arrive; osediff-video image crops images")
     try:
         sources = complete_files(folder, settle_s, output=output, once=once)
         runner.run_all(name_task(one, output / one.relative_to(folder).parent, settings, library) for one in sources)
@@ -97,7 +99,7 @@ def name_for_scale(source: Path, folder: Path, library: Library, settings: Task)
         return has_namesake(source, name_result)
 
     target = folder / name_result(source, resolved_label(source, label, None if is_image else settings.video))
-    video = settings.video.without_crop if is_image else settings.video
+    video = replace(settings.video, crop=None) if is_image else settings.video
     task = replace(settings, source=source, target=target, is_image=is_image, video=video)
     if library.naming == "media-server" and not is_image:
         return name_version(task, folder, library.only_below, is_taken)

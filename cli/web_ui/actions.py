@@ -176,7 +176,7 @@ class Actions:
         if source.is_relative_to(self.folders.uploads):  # the user knows the original, not our copy
             command = [source.name if word == str(source) else word for word in command]
         facts = plan_facts(looked.plan, preset, self.folders, looked.model.notes)
-        facts |= geometry_of(looked.plan, self.folders.uploads) if isinstance(looked.plan, VideoPlan) else {}
+        facts |= geometry_of(looked.plan, looked.task.video, self.folders.uploads)
         settings = {"restoration": self.restoration(looked), "model": looked.model.name, "disabled": looked.disabled}
         facts |= {"max_strength": looked.model.max_strength, "rotate": looked.task.video.rotate}
         facts["companions"] = [path.name for path in find_companions(source, looked.task.target)]

@@ -104,7 +104,6 @@ def image_facts(plan: ImagePlan) -> dict[str, Any]:
         "is_image": True,
         "source_format": f"{width}x{height}, {plan.source.suffix[1:].upper()}",
         "output_format": f"{plan.width}x{plan.height}, {plan.target.suffix[1:].upper()}",
-        "display_size": [plan.width, plan.height],
         "streams": [("Image", f"{plan.bit_depth} bit{', with alpha' if plan.alpha else ''}")],
         "warnings": [],
     }

@@ -29,6 +29,8 @@ def migrate_entry(values: dict[str, Any]) -> dict[str, Any]:
         restoration = request.get("restoration", {})
         if strength != 1 or "deblur" in restoration:
             request["restoration"] = restoration | {"strength": strength}
+    if request.get("is_image") and "nonce" not in values:  # up to 0.12.0, it carried the crop of the videos, unused
+        request["crop"] = None
     return ADDED_TO_ENTRIES | values | {"request": request}
 
 

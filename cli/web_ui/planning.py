@@ -201,7 +201,7 @@ class Planner:
             raise OutputError(item.summary if has_subject else f"{item.source.name}: {item.summary}")
         task = create_restorer(request, redoes=True).build_task(item)
         if task.is_image:
-            video = VideoOptions(size=task.video.size, rotate=task.video.rotate)
+            video = VideoOptions(size=task.video.size, rotate=task.video.rotate, crop=task.video.crop)
             plan = probe(task.source, task.target, scale=task.options.scale, video=video, overwrite=True)
         elif (planned := Runner().plan(task, estimate=False)).plan:
             plan = planned.plan

@@ -221,11 +221,11 @@ class Views:
             return shown | {"label": "Result; its source is gone"}
         source = Path(request.source)
         video = request.video_options()
+        shown["window"] = kept_part(source, video, self.folder, request.is_image)
         if request.is_image:
             return shown | {"before": f"{address_picture(source)}&rotate={video.rotate or 0}"}
         return shown | {
             "before": f"source/{entry.identity}",
-            "window": kept_part(source, video, self.folder),
             "is_rotated": bool(video.rotate),
             "is_stabilized": bool(find_stabilization(request)),
         }

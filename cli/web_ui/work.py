@@ -86,8 +86,7 @@ def build_task(request: Request, model: str | Upscaler | None = None) -> Task:
     model = model or request.model
     options = request.image_options() if isinstance(model, str) else model.options
     paths = Path(request.source), Path(request.target)
-    video = request.video_options().without_crop if request.is_image else request.video_options()
-    task = Task(*paths, request.is_image, model, options, video, request.encoding())
+    task = Task(*paths, request.is_image, model, options, request.video_options(), request.encoding())
     return replace(task, planned_s=request.seconds, keeps_private=request.keeps_private)
 
 

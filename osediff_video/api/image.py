@@ -136,7 +136,9 @@ def upscale_image(
     video = VideoOptions(size=size, record=record, strict=strict, rotate=rotate, crop=crop)
     if preset is not None:
         model, options, applied, _ = apply_preset(preset, Arguments(model, options, video, Encoding()), scale)
-        video = replace(video, size=applied.size, rotate=applied.rotate, from_preset=applied.from_preset)
+        video = replace(
+            video, size=applied.size, rotate=applied.rotate, crop=applied.crop, from_preset=applied.from_preset
+        )
     elif scale is None and size is None:
         note_default_scale(model, options, report)
     settings = complete_options(model, scale, options)

@@ -3,7 +3,7 @@
 # ruff: noqa: RUF009 - `option` returns a field
 
 import math
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from fractions import Fraction
 from typing import Literal
 
@@ -162,7 +162,7 @@ class VideoOptions:
     crop: str | None = option(
         None, help="Part of the upright picture to keep: auto removes black bars. 720x360+0+60 is 720 wide and 360 "
         "high, 0 from the left and 60 from the top.",
-        metavar="auto|WxH+X+Y", choices=("auto", "none"), group=READING, short_help=True,
+        metavar="auto|WxH+X+Y", choices=("auto", "none"), group=READING, short_help=True, images=True,
     )
     keep_date: bool = option(
         False, help="Give the output the modification time of the source file.",
@@ -270,11 +270,6 @@ class VideoOptions:
         """Return only the options that decide what the frames of a source show."""
         names = "rotate", "crop", "aspect", "input_matrix", "input_range"
         return VideoOptions(deinterlace="off", **{name: getattr(self, name) for name in names})
-
-    @property
-    def without_crop(self) -> VideoOptions:
-        """Return the options for an image among videos, whose crop is not meant for it."""
-        return replace(self, crop=None) if self.crop else self
 
     @property
     def slowdown(self) -> Fraction:

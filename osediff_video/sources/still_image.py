@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from image_core.images import to_eight_bit
+from image_core.images import ImageArray, to_eight_bit
 from osediff_video.images.framing import crop_image, rotate_image
 from osediff_video.images.image_file import ImageFile, read_image
 from osediff_video.media.reading.bars import find_bars
@@ -21,10 +21,15 @@ def read_source_image(path: Path, options: VideoOptions) -> ImageFile:
 def frame_image(file: ImageFile, options: VideoOptions, name: Path | str) -> ImageFile:
     """Return an image rotated, and then cropped. Raises MediaError for a crop outside it."""
     file = rotate_image(file, ROTATIONS[options.rotate])
-    if options.crop is None:
-        return file
-    height, width = file.image.shape[:2]
-    if options.crop == AUTO_CROP:
-        margins = find_bars([to_eight_bit(file.image).max(2)], is_plain=True)
-        return crop_image(file, None if margins == Crop() else Window(width, height, margins, of_bars=True))
-    return crop_image(file, parse_window(options.crop, width, height, name))
+    return crop_image(file, find_window(file.image, options.crop, name))
+
+
+def find_window(image: ImageArray, crop: str | None, name: Path | str) -> Window | None:
+    """Return the part of an image that a crop keeps; None is all. Raises MediaError."""
+    if crop is None:
+        return None
+    height, width = image.shape[:2]
+    if crop != AUTO_CROP:
+        return parse_window(crop, width, height, name)
+    margins = find_bars([to_eight_bit(image).max(2)], is_plain=True)
+    return None if margins == Crop() else Window(width, height, margins, of_bars=True)

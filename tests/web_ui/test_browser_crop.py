@@ -22,6 +22,7 @@ from tests.support.browser import (
     type_custom,
     until,
 )
+from tests.support.media_files import sample_image
 from tests.support.tiny_compact import write_clip
 
 pytestmark = pytest.mark.browser
@@ -158,3 +159,28 @@ def test_an_untagged_tape_capture_is_shown_as_planned_and_the_preset_can_be_over
     control(page, "Aspect ratio").select_option(label="Same as source")
     command_has(page, "--aspect none")
     shown_in(page.locator("#output-format"), "1620x1080")
+
+
+def test_a_photograph_takes_its_own_crop_but_not_that_of_the_videos(page, films):
+    scan = sample_image(0, HEIGHT, WIDTH)
+    Image.fromarray(scan).save(films / "scan.png")
+    control(page, "Model").select_option("none")
+    open_source(page, "bars.mp4", "x1")
+    control(page, "Crop").select_option("auto")
+    command_has(page, "--crop auto")
+    open_source(page, "scan.png", "x1")
+    command_has(page, "scan.png")
+    assert control(page, "Crop").input_value() == "" and "--crop" not in page.locator("#command").input_value()
+    assert page.locator("#play-source").is_hidden()
+    button(page, "Draw").click()
+    drag(page, *on_screen(page, 40, 60), *on_screen(page, 10, 20))
+    assert_crop(page, 30, 40, 10, 20)
+    page.locator("#files .file", has_text="bars.mp4").click()
+    command_has(page, "--crop auto")
+
+    start(page)
+    button(page, "Compare scan.png").click(timeout=LONG_MS)
+    page.locator("#result").wait_for()
+    result = page.request.get(page.locator(".after img").evaluate("image => image.src")).body()
+    assert np.array_equal(Image.open(io.BytesIO(result)), scan[20:60, 10:40])
+    assert box(page, ".before img")["width"] / box(page, ".after img")["width"] == pytest.approx(WIDTH / 30, rel=0.02)

@@ -88,7 +88,7 @@ function renderViewer(staleClip) {
   $('stale').hidden = !shown || Boolean(asked) || (shown === frame && isCurrent);
   $('live-error').textContent = !asked && isCurrent ? last.error ?? '' : '';
   $('live-box').hidden = Boolean(asked);
-  Object.assign($('play-source'), { hidden: !plan?.frame || Boolean(result), disabled: busy, textContent: playback ? 'Close player' : 'Play source' });
+  Object.assign($('play-source'), { hidden: !plan?.frame || plan.is_image || Boolean(result), disabled: busy, textContent: playback ? 'Close player' : 'Play source' });
   crop.show(shown ? null : planning ? { ...plan, crop: null } : plan, drawing);
   live.updateFrame(plan && !(plan.refused || asked || drawing || busy) ? { ...requestOf(file), at: marks.at } : null, marks, planning);
   viewer.markChosen(settings.getValue('model'));
@@ -128,7 +128,7 @@ function changeSetting(name, value, isException) {
     const isTurn = name === 'options.rotate' && Boolean(file);
     const turned = isTurn && !planning && crop.turn(settings.getValue('crop'), plan, Number(value) || 0);
     if (turned) workspace.setValue(file, 'crop', turned, true);
-    workspace.setValue(file, name, value, isException || isTurn);
+    workspace.setValue(file, name, value, isException || isTurn || (name === 'crop' && file?.kind === 'photo'));
   }
   inspect();
 }

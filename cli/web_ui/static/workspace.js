@@ -75,8 +75,8 @@ function setBase(file, values) {
   remember();
 }
 
-/** Return the user's values for a file. The server adds those of the preset and the automatic ones. */
-export const getSettings = (file) => ({ ...getBase(file), ...file?.exceptions });
+/** Return the user's values for a file. The server adds those of the preset and the automatic ones. A shared crop is for the videos. */
+export const getSettings = (file) => ({ ...getBase(file), ...file?.kind === 'photo' && { crop: '' }, ...file?.exceptions });
 
 /** Return in a few words how the settings of a file differ from the shared ones. */
 export function describeOwn(file) {

@@ -92,6 +92,9 @@ def restore(
         if updated:
             updated(item)
 
+    check_output(folder, paths)
+    found = find_sources(paths, folder, root=root)
+    kinds = {item.kind for item in found if item.state == "found"}
     restorer = Restorer(
         folder,
         settings=settings,
@@ -109,10 +112,11 @@ def restore(
         listener=listener,
         keeps_private=output is None,
         format=format,
+        crops_photos="video" not in kinds,
     )
-    check_output(folder, paths)
-    found = find_sources(paths, folder, root=root)
     check_found(found, paths)
+    if restorer.asked.video.crop and {"video", "photo"} <= kinds:
+        restorer.callbacks.show_message("note: only the videos are cropped; to crop photographs, restore them alone")
     found = list(map(restorer.name_result, found))
     if named != folder:
         found = [name_target(found, named)]

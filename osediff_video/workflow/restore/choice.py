@@ -26,7 +26,7 @@ class Choice:
         """Return the steps, with those of the stages that are turned on."""
         settings = self.settings
         video = settings.video
-        steps = [*self.steps, "crop"] if self.opened and video.crop else list(self.steps)
+        steps = [*self.steps, "crop"] if video.crop else list(self.steps)
         steps += ["rotate"] if video.rotate else []
         for spec in (spec for spec in list_stage_options(video, settings.image) if self.opened or spec.images):
             is_measured = spec.name == "chroma_shift" and video.chroma_shift == AUTO_SHIFT  # only by the job

@@ -40,7 +40,8 @@ class Comparison:
         if record.options is None:
             return []
         earlier = group_options(record.options, is_photo)
-        asked = group_options([*map(hide_folders, self.add_corrections(record).list_given())], is_photo)
+        given = self.add_corrections(record).select_for(is_photo).list_given()
+        asked = group_options([*map(hide_folders, given)], is_photo)
         differences = []
         has_other_label = label_used_model(record) != label_model(self.asked.model_name)
         is_same_model = earlier.get("--model") == asked.get("--model") or self._has_model(earlier)

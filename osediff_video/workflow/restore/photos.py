@@ -17,7 +17,7 @@ MOST_SCALE = 4
 
 def choose_for_photo(source: Path, asked: Settings, uses_best: bool) -> Choice:
     """Choose the largest whole factor within the pixels of 4K. uses_best: from `takes_best`. Raises OseDiffError."""
-    height, width = read_framed_size(source, VideoOptions(rotate=asked.video.rotate))
+    height, width = read_framed_size(source, VideoOptions(rotate=asked.video.rotate, crop=asked.video.crop))
     settings = asked.complete({"keep_date": True})
     if uses_best:
         settings = replace(settings, model=BEST)

@@ -46,6 +46,7 @@ class Restorer:
     models: shared with other restorers, in place of device, precision and engine.
     keeps_private: as in `Task`.
     keeps_corrections: the suggestions that an earlier result has followed count as given, unless they are overridden.
+    crops_photos: False crops only videos.
     """
 
     @check_arguments
@@ -70,11 +71,12 @@ class Restorer:
         keeps_private: bool = False,
         format: str | None = None,
         keeps_corrections: bool = True,
+        crops_photos: bool = True,
     ) -> None:
         self.container = None if format is None else parse_container(format)
         self.output = make_absolute(output)
         base = NO_PRESET if preset is None else read_preset(str(preset))
-        self.asked = Settings(base, None if model is None else str(model), dict(settings or {}))
+        self.asked = Settings(base, None if model is None else str(model), dict(settings or {}), crops_photos)
         self.asked.check()
         self.overwrite = overwrite
         self.restart = restart
@@ -254,7 +256,7 @@ class Restorer:
 
     def _choose(self, task: Task, asked: Settings) -> Choice | None:
         if task.is_image:
-            return choose_for_photo(task.source, asked, self._uses_best)
+            return choose_for_photo(task.source, asked.select_for(is_photo=True), self._uses_best)
         return choose_for_video(task.source, task.target, asked, self.restart)
 
     @cached_property
@@ -274,7 +276,7 @@ class Restorer:
             item.kind == "photo",
             settings.model_name,
             settings.image,
-            settings.video.without_crop if item.kind == "photo" else settings.video,
+            settings.select_for(item.kind == "photo").video,
             settings.encoding,
             self.overwrite,
             self.restart,
@@ -305,7 +307,8 @@ class Restorer:
         has_other_name = item.is_named or target != item.target
         output = target if has_other_name and records.find_in_output(self.output, target) else self.output
         container = ["--format", self.container[1:]] if self.container and output == self.output else []
-        return build_redo(item, output, [*asked.list_given(), *container, *self._list_backend()])
+        given = asked.select_for(item.kind == "photo").list_given()
+        return build_redo(item, output, [*given, *container, *self._list_backend()])
 
     def _describe(self, item: RestoreItem, choice: Choice, planned: Outcome, asked: Settings) -> RestoreItem:
         settings = choice.settings

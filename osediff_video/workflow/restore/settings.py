@@ -26,11 +26,15 @@ replace_once: Any = lru_cache(64, typed=True)(replace)  # options are checked wh
 
 @dataclass(frozen=True)
 class Settings:
-    """Hold the settings of one file. values: by the names of options; they override the preset."""
+    """Hold the settings of one file. values: by the names of options; they override the preset.
+
+    crops_photos: False where the crop is meant for the videos among the sources.
+    """
 
     preset: Preset = NO_PRESET
     model: str | None = None
     values: Mapping[str, Any] = field(default_factory=dict)
+    crops_photos: bool = True
 
     def check(self) -> None:
         """Raise ValueError for an unknown option or a wrong value."""
@@ -62,6 +66,13 @@ class Settings:
         if preset is None or self.preset.video.from_preset:
             return replace(self, model=model, values=values)
         return Settings(read_bundled_preset(preset), model or self.model_name, self._list_preset_values() | values)
+
+    def select_for(self, is_photo: bool) -> Settings:
+        """Return the settings for one kind of file."""
+        if not is_photo or self.crops_photos or self.video.crop is None:
+            return self
+        values = {name: value for name, value in self.values.items() if name != "crop"}
+        return replace(self, values=values | {"crop": None} if self.preset.video.crop else values)
 
     def _list_preset_values(self) -> dict[str, Any]:
         """Return what the preset sets and no option has displaced, as a size displaces a scale."""
@@ -103,6 +114,8 @@ class Settings:
         """Return a hash of what was given for this kind of file."""
         given = {**self.preset.given, **self.values}
         given.pop("allow_damaged", None)  # it accepts a result, and does not ask for another
+        if is_photo and self.select_for(is_photo).video.crop is None:
+            given.pop("crop", None)  # the same result as if none had been given
         values = {name: given[name] for name, spec in SPECS.items() if name in given and (spec.images or not is_photo)}
         text = json.dumps([self.model_name, values], sort_keys=True, default=str)
         return hashlib.sha256(text.encode()).hexdigest()[:16]

@@ -9,6 +9,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from cli.web_ui.migrations import migrate_entry
 from image_core.errors import OutputError
 from image_core.models.catalogue import find_model
 from image_core.models.identity import weights_digest
@@ -289,3 +290,9 @@ def test_a_job_keeps_the_engine_and_precision_that_it_began_with(tmp_path):
     upscale(source, tmp_path / "whole.mkv", **how, **began)
     pairs = zip(read(tmp_path / "out.mkv"), read(tmp_path / "whole.mkv"), strict=True)
     assert all(np.array_equal(one.image, other.image) for one, other in pairs)
+
+
+@pytest.mark.parametrize(("entry", "crop"), [({}, None), ({"nonce": "1"}, "auto")])
+def test_a_photograph_that_an_earlier_release_queued_is_not_cropped(entry, crop):
+    stored = entry | {"request": {"is_image": True, "crop": "auto"}}
+    assert migrate_entry(stored)["request"]["crop"] == crop

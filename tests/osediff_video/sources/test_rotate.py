@@ -124,13 +124,33 @@ def test_an_image_is_turned_and_cropped_with_its_gain_map(tmp_path):
 
 
 @pytest.mark.integration
-def test_restore_turns_photographs_but_crops_only_videos(tmp_path):
+def test_restore_turns_photographs_among_videos_but_does_not_crop_them(tmp_path):
     (tmp_path / "in").mkdir()
     write_clip(tmp_path / "in" / "a.mp4")
     Image.fromarray(PICTURE).save(tmp_path / "in" / "b.png")
-    run("restore", tmp_path / "in", "-o", tmp_path / "out", *AS_IT_IS, "--rotate", 90, "--crop", "32x40+0+0")
+    words = "-o", tmp_path / "out", *AS_IT_IS, "--rotate", 90
+    assert "only the videos are cropped" in run("restore", tmp_path / "in", *words, "--crop", "32x40+0+0")
     assert read_frame(tmp_path / "out" / "a.mp4").shape[:2] == (40, 32)
     assert read_frame(tmp_path / "out" / "b.png").shape[:2] == (64, 48)
+    assert "other options" not in run("restore", tmp_path / "in" / "b.png", *words)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("is_preset", [False, True])
+def test_a_crop_applies_to_photographs_that_are_given_alone(tmp_path, is_preset):
+    source, preset = tmp_path / "in" / "a.png", tmp_path / "scan.toml"
+    source.parent.mkdir()
+    Image.fromarray(PICTURE).save(source)
+    preset.write_text('[video]\ncrop = "20x30+2+4"')
+    given = ("--preset-file", preset) if is_preset else ("--crop", "20x30+2+4")
+    run("image", source, "-o", tmp_path / "b.png", *AS_IT_IS, *given)
+    restoring = "restore", source.parent, "-o", tmp_path / "out", *AS_IT_IS
+    assert "crop" in run(*restoring, *given)
+    from_python = upscale_image(PICTURE, model="none", scale=1, preset=preset)
+    for result in (read_frame(tmp_path / "b.png"), read_frame(tmp_path / "out" / "a.png"), from_python):
+        assert np.array_equal(result, PICTURE[4:34, 2:22])
+    assert "other options" in run(*restoring)
+    assert "--crop: without effect" not in run("probe", source, *AS_IT_IS, *given)
 
 
 @pytest.mark.integration
