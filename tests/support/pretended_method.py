@@ -62,7 +62,9 @@ def run_jobs() -> dict[str, object]:
         return predict_latents(runner, step)
 
     how = {"device": "cuda", "precision": "fp32", "report": said.append}
-    with patch.object(StepRunner, "predict_latents", count), suppress(KeyboardInterrupt):
+    # with two encoders, the job may end before it reports a finished segment
+    one_encoder = patch("osediff_video.run.segment_loop.count_encoders", lambda *_: (1, 0))
+    with one_encoder, patch.object(StepRunner, "predict_latents", count), suppress(KeyboardInterrupt):
         upscale("in.mkv", "out.mp4", progress=interrupt, **how)
     manifest = read_sealed(Path("out.mp4.osediff/manifest.json"))
     stored = manifest["settings"]["temporal"], manifest["computation"]["gpu"]
