@@ -67,6 +67,7 @@ def test_a_whole_result_is_finished_also_after_its_source_is_touched(make, targe
     assert list_output() == {target.name}
 
 
+@pytest.mark.sample(5)
 @pytest.mark.parametrize("damage", [cut_off, zero_the_middle])
 def test_a_damaged_source_fails_until_that_is_accepted_or_the_source_is_whole(make, target, damage):
     whole = SOURCE.read_bytes()
@@ -149,6 +150,7 @@ def test_a_foreign_file_stays_or_moves_aside(name, make, target):
         assert target.with_stem(f"{target.stem} (edited)").read_bytes() == b"somebody's work"
 
 
+@pytest.mark.sample(5)
 @pytest.mark.parametrize("is_put_back", [True, False])
 def test_no_result_mixes_two_versions_of_a_source(make, target, is_put_back, monkeypatch, tmp_path):
     original = SOURCE.read_bytes()

@@ -73,7 +73,8 @@ def test_a_result_of_the_former_default_still_counts(tmp_path, name):
     assert {*tmp_path.glob("*.mkv")} == {source, earlier.target} and read_width(earlier.target) == 2560
 
 
-@pytest.mark.parametrize("name", [None, pytest.param("named.mkv", marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize("name", [None, "named.mkv"])
 def test_a_job_at_x4_resumes(tmp_path, name):
     source = write_strip(tmp_path / "a.mkv", 1280, 130)
     arguments = {"target": name and tmp_path / name, "encoding": Encoding(preset="ultrafast")}

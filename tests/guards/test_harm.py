@@ -24,6 +24,7 @@ KNOWN_FAILURES = {("resized combs", "lite"): 0.033}
 """The ceiling of the share of blocks that lose 2 dB."""
 
 
+@pytest.mark.sample(6)
 @pytest.mark.parametrize(("kind", "model", "scale"), CASES)
 def test_no_scene_is_worse_than_lanczos(shared, tmp_path, request, kind, model, scale):
     scene = compose_scene(list_material(shared / "data", is_tuning=True), kind, SEED, scale)

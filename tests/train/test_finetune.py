@@ -70,6 +70,7 @@ def compute_psnr(result, truth):
     return 10 * np.log10(255**2 / np.mean(np.square(np.float32(result) - truth)))
 
 
+@pytest.mark.slow
 def test_pairs_teach_a_model_what_the_default_cannot_do(tmp_path, steps):
     write_pairs(tmp_path, count=9)
     steps(24)
@@ -283,6 +284,7 @@ def test_a_gain_that_stays_below_bicubic_has_not_helped():
     assert judge(22).helped and "LPIPS" not in judge(22).verdict
 
 
+@pytest.mark.slow
 def test_sd21_is_fine_tuned_from_its_bundle_at_the_scale_of_the_pairs(tmp_path, tiny_bundle, steps):
     write_pairs(tmp_path, count=2)
     steps(1)

@@ -147,6 +147,7 @@ def test_a_new_option_field_gets_a_control(chromium, films, tmp_path, monkeypatc
         shown_in(page.locator("[id='reason-options.glitter']"), "No effect while “Flicker reduction” is 0.")
 
 
+@pytest.mark.slow
 def test_the_source_follows_a_result_in_slow_motion(page):
     open_source(page, MARKUP)
     unfold(page, "upscaling")

@@ -42,6 +42,7 @@ def test_own_models_are_listed_by_their_names(chromium, tmp_path, monkeypatch):
             command_has(page, name)
 
 
+@pytest.mark.slow
 def test_a_model_is_downloaded_compared_and_chosen(chromium, tmp_path, monkeypatch):
     (site := tmp_path / "site" / "maker" / "models").mkdir(parents=True)
     (films := tmp_path / "films").mkdir()

@@ -33,6 +33,7 @@ def draw_number(number):
     return np.broadcast_to(stripes.repeat(16)[None, :, None], (32, 16 * BITS, 3)).copy()
 
 
+@pytest.mark.slow
 def test_compared_videos_show_the_same_frame_while_one_lags(page, films):
     write_video(
         films / "numbers.mp4", [512 * n for n in range(60)], images=list(map(draw_number, range(60))), size=(32, 96)
@@ -73,6 +74,7 @@ def test_a_preview_opens_at_100_percent_unless_that_shrinks_it(page, films, name
     assert page.locator("#zooms [aria-pressed=true]").inner_text() == zoom
 
 
+@pytest.mark.slow
 def test_full_screen_keeps_the_toolbar_and_preview_stands_below_the_picture_on_a_phone(page):
     open_source(page, "clip.mp4")
     button(page, "Full screen").click()
@@ -91,6 +93,7 @@ def test_full_screen_keeps_the_toolbar_and_preview_stands_below_the_picture_on_a
     assert page.locator("#toolbar button").evaluate_all("all => all.every((one) => one.scrollWidth <= one.offsetWidth)")
 
 
+@pytest.mark.slow
 def test_a_preview_replaces_the_rough_estimate(page):
     open_source(page, "clip.mp4", "x3")
     shown_in(page.locator("#total"), "Takes about")

@@ -61,6 +61,7 @@ def unpack_queue(release, home):
     return queue
 
 
+@pytest.mark.sample(1)
 @pytest.mark.parametrize("release", ["0.10.0", "0.11.0", "0.12.0"])
 def test_the_queue_and_the_settings_of_a_release_are_kept(chromium, home, release):
     unpack_queue(release, home)
@@ -79,6 +80,7 @@ def test_the_queue_and_the_settings_of_a_release_are_kept(chromium, home, releas
     assert len(read_times(home / "Videos/Restored/Family/b.mp4")) == 60
 
 
+@pytest.mark.slow
 def test_a_queue_that_0_9_0_left_half_done_goes_on_from_another_folder(chromium, home):
     queue = unpack_queue("0.9.0", home)
     family = home / "Family"
@@ -147,6 +149,7 @@ def test_the_icon_finds_the_queue_settings_and_both_kept_results_of_a_start_else
     assert not list(checkout.iterdir())
 
 
+@pytest.mark.slow
 def test_a_hint_leaves_its_file_attached_and_a_bad_file_keeps_its_name(chromium, home):
     family = home / "Videos/Family"
     write_video(family / "a tape.mkv", [0, 512], size=(480, 720), codec="ffv1")
@@ -183,6 +186,7 @@ def test_a_hint_leaves_its_file_attached_and_a_bad_file_keeps_its_name(chromium,
         shown_in(page.locator("li.failed"), "Family/cut <b>.mov: not a video")
 
 
+@pytest.mark.sample(1)
 @pytest.mark.parametrize("has_own_settings", [False, True])
 def test_a_hint_can_be_undone_after_its_result_is_made(chromium, home, has_own_settings):
     write_video(home / "tape.mkv", [0, 512], size=(480, 720), codec="ffv1")

@@ -144,6 +144,7 @@ def test_a_large_folder_opens_and_survives_a_reload(page, films, count):
     shown_in(page.locator("#file-count"), f"{count - 1} files")
 
 
+@pytest.mark.slow
 def test_a_preset_changes_only_what_it_sets_and_a_saved_one_comes_back(page):
     control(page, "Frame rate").select_option("60")
     control(page, "Sharpening").fill("0.4")

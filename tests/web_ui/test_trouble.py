@@ -87,6 +87,7 @@ STEPS = [
 ]  # fmt: skip
 
 
+@pytest.mark.sample(13)
 @pytest.mark.parametrize("error", [OSError(errno.ENAMETOOLONG, "File name too long"), RuntimeError("injected")])
 @pytest.mark.parametrize("step", [*STEPS, "cli.web_ui.queue.Reports.update", "cli.web_ui.queue.write_entry"])
 def test_an_error_at_any_step_fails_that_job_alone(root, monkeypatch, step, error):
@@ -319,6 +320,7 @@ def test_the_report_opens_in_any_folder_with_renamed_results_and_without_rows(ro
         assert not any(reports.find_part(key, name) for name in ("private.png", "../../a.mp4", *records))
 
 
+@pytest.mark.slow
 def test_the_halves_of_a_stabilized_comparison_line_up(root):
     shake = np.random.default_rng(0).normal(0, 2, (175, 2))
     write_video(

@@ -68,6 +68,7 @@ def test_every_frame_and_its_audio_are_kept(name, suffix, restarts, tmp_path):
         assert (len(container.streams.video), len(container.streams.audio)) == (1, 1)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_another_pid_loses_nothing_in_a_part_a_split_job_or_a_camcorder_file(tmp_path):
     parts = Part(12), replace(OTHER, seconds=3, pid=0x200), Part(2)

@@ -232,6 +232,7 @@ def test_a_lost_end_counts_up_to_the_selected_end(encode, tmp_path):
     assert read_faults(path, end_s=end_s + 2)[0].total_lost_s == pytest.approx(2, abs=0.2)
 
 
+@pytest.mark.sample(1)
 @pytest.mark.integration
 @pytest.mark.parametrize("suffix", [".mkv", ".mp4", ".ts", ".avi"])
 def test_every_kind_of_job_reports_the_same_loss(encode, tmp_path, monkeypatch, suffix):
