@@ -257,11 +257,12 @@ class VideoSource:
         for frame, pts, lost in shown:
             if pts is not None:
                 time_s = pts * self.info.time_base
+                is_damaged = lost and (frame is not None or has_lost_key)
                 if lost and self.is_selected(time_s) and (start_s is None or time_s >= start_s):
                     (self.faults.lost if frame is None else self.faults.repeated).append(pts)
-                    if frame is not None or has_lost_key:
+                    if is_damaged:
                         self.note_lost_frame(pts)
-                if lost:
+                if is_damaged:
                     holes.see_damage(float(time_s))
                 holes.see_frame(float(time_s), is_key=frame is not None and frame.key_frame)
             if frame is not None:

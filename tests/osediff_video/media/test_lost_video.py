@@ -311,3 +311,11 @@ def test_a_transport_stream_has_lost_video_only_if_cut_within_a_packet(tmp_path,
     for start in starts[8:14]:
         assert read_faults(tmp_path / f"{start}.ts", data[: start + 100] + bytes(zeros))[0].cut_short
         assert not read_faults(tmp_path / f"live{start}.ts", data[:start] + bytes(zeros))[0].cut_short
+
+
+def test_a_recording_that_begins_between_key_frames_has_lost_nothing(tmp_path):
+    ffmpeg(tmp_path, "-f lavfi -i testsrc2=s=64x48:d=2 -c:v libx264 -g 25 -pix_fmt yuv420p whole.ts")
+    data = (tmp_path / "whole.ts").read_bytes()
+    for packets in range(20, 40, 3):
+        faults, _ = read_faults(tmp_path / f"{packets}.ts", data[188 * packets :])
+        assert faults.lost and not faults.lost_s and not faults.corrupt_s
