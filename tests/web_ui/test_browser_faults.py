@@ -94,9 +94,9 @@ def test_the_server_is_killed_during_a_job_and_the_open_tab_goes_on(chromium, fi
             cookies = "; ".join(f"{one['name']}={one['value']}" for one in page.context.cookies())
             headers = f"Host: 127.0.0.1\r\nCookie: {cookies}\r\nContent-Length: 99"
             upload.sendall(f"POST /api/upload?name=half.mp4 HTTP/1.1\r\n{headers}\r\n\r\nab".encode())
-            wait_until(lambda: list(tmp_path.rglob("half.mp4")))
+            wait_until(lambda: list(tmp_path.rglob("uploads/*/.*")))  # hidden until it is whole
         open_source(page, "clip.mp4")
-        assert not list(tmp_path.rglob("half.mp4"))
+        assert not list(tmp_path.rglob("uploads/*"))
         start(page, "clip_x2")
         until(page, "/frame 1[01]\\d/.test(document.querySelector('#queue').textContent)", LONG_MS)
         process.kill()
