@@ -181,7 +181,7 @@ def check_web_ui(model, settings, refusal, notes):
     controls = {"model": install(model), "size": "x2", "name": "out.mkv", control_name(name): value}
     file = {"source": "in.mkv", "controls": controls}
     for look in (lambda: actions.look("in.mkv", controls_from(controls)), lambda: WebPlanner(actions).look(file)):
-        if name == "strength" and value > chosen.max_strength:  # the slider ends there
+        if name == "strength" and name not in chosen.lacks and value > chosen.max_strength:  # the slider ends there
             assert look().task.options.strength == chosen.max_strength
         elif name in chosen.lacks:
             shown = look().disabled[control_name(name)]

@@ -64,6 +64,7 @@ def fuzz_images(count: int, seed: int, folder: Path) -> tuple[Counter[str], list
     for name in names:
         (folder / name).write_bytes(data[name])
         originals[name] = read_image(folder / name).image
+    stored = np.asarray(Image.open(io.BytesIO(data["rgb.png"])))  # as it opens where damage has taken its orientation
     for number in range(count):
         name, other = names[number % len(names)], draw.choice(names)
         source, target = folder / f"mutated_{name}", folder / "result.png"
@@ -72,7 +73,7 @@ def fuzz_images(count: int, seed: int, folder: Path) -> tuple[Counter[str], list
         try:
             file = read_image(source)
             write_image(target, file.fitted(".png")[0])
-            problem = difference(file, read_image(target), [originals[name], originals[other]], source)
+            problem = difference(file, read_image(target), [originals[name], originals[other], stored], source)
             outcomes["done"] += 1
         except (ImageError, OutputError) as error:
             outcomes["refused"] += 1

@@ -5,7 +5,7 @@ from contextlib import suppress
 import av
 import pytest
 
-from image_core.errors import MediaError, ReadError
+from image_core.errors import MediaError, OutputError, ReadError
 from osediff_video import Encoding, VideoOptions, upscale
 from tests.support.damaged_index import CODECS, FRAMES, damage, write_intact
 from tests.support.media_files import read
@@ -37,7 +37,12 @@ def count_read(path):
 
 def count_saved(path):
     video = VideoOptions(allow_damaged=True, temporal="off")
-    return upscale(path, model="none", scale=1, video=video, encoding=Encoding(preset="ultrafast")).frames
+    settings = {"model": "none", "scale": 1, "video": video, "encoding": Encoding(preset="ultrafast")}
+    try:
+        return upscale(path, **settings).frames
+    except OutputError as error:  # audio that cannot be decoded is refused before the work, with a way out
+        assert "write to .mkv" in str(error)
+        return upscale(path, path.with_name(f"{path.stem} saved.mkv"), **settings).frames
 
 
 def compare_with_ffmpeg(intact, folder, seeds, count):
