@@ -10,26 +10,21 @@ from typing import NamedTuple
 
 from av.packet import Packet
 
-from osediff_video.media.demuxing.holes import MOST_HEADER_BYTES, MOST_PADDING_BYTES, Holes
+from osediff_video.media.demuxing.holes import LEAST_ZEROS, MOST_HEADER_BYTES, MOST_PADDING_BYTES, Holes
 from osediff_video.media.demuxing.stdin import standard_input
+from osediff_video.media.demuxing.transport import STRIDES
+from osediff_video.media.demuxing.transport_end import read_unfinished_packet
 
 TOLERANCE_S = Fraction(1, 4)
 COUNT_TOLERANCE = 2  # some writers count a frame that they did not store
 UNKNOWN_AVI_FRAMES = 1 << 30  # FFmpeg's count where it cannot seek back to the header
 SECTOR_BYTES = 2048
-TRANSPORT_BYTES = (188, 192, 204)
-SYNC_BYTES = b"G" * 5  # of so many transport packets in a row
-PID_MASK = 0x1FFF
-LEAST_ZEROS = 16  # with fewer, whole data may end
 HEAD_BYTES = 4096
 SCAN_BYTES = 1 << 22
 RECENT_FRAMES = 32  # twice as many as H.264 may reorder
 
 SIZED, UNSIZED = ("matroska,webm", "asf", "flv"), ("mxf", "rm", "ivf")
 """Formats that state a duration, with a size and without. Of the latter, the duration is the only evidence."""
-
-STUFFED_WITH_ZEROS = ("mpeg1video", "mpeg2video")
-"""A whole frame of these may end in zeros. Their decoder notices one that is cut."""
 
 ENDINGS = re.compile(rb"\x1c\x53\xbb\x6b|\x12\x54\xc3\x67|\x11\x4d\x9b\x74|idx1|ix00|\d\dd[bc]\0{4}|mfra")
 """What follows the last frame: Matroska's cues, tags or seek head, an index, or an empty chunk of AVI."""
@@ -80,11 +75,10 @@ class FileEnd:
         listed = len(self.stream.index_entries)  # of these FFmpeg reads what the edit list shows, fragments included
         if "mov" in self.name and not self.sought and self.count < listed - COUNT_TOLERANCE:
             return Shortfall(f"the index lists {listed} frames, the file holds {self.count}", stated_s)
-        if self.name == "mpegts" and self.lacks_reordered_frames() and self.read_unfinished_packet(size):
-            return Shortfall(f"the file stops at {float(self.video_s):.2f} s, and lacks frames before its last")
+        if self.name == "mpegts":
+            return self.check_transport_stream(size)
         if stated_s is None:
-            is_cut = self.stops_within_frame(size)
-            return Shortfall(f"the file stops within a frame, at {float(self.video_s):.2f} s") if is_cut else None
+            return self.report_cut_frame() if self.stops_within_frame(size) else None
         tolerance_s = COUNT_TOLERANCE * stated_s / self.stream.frames if self.name == "avi" else TOLERANCE_S
         is_short = not jumped and reached_s < stated_s - tolerance_s
         if is_short and self.lacks_bytes(size):
@@ -92,6 +86,21 @@ class FileEnd:
         if self.stated_bytes and (is_short or self.name == "avi"):  # FFmpeg passes over the empty chunks of a still
             self.stays_until_s = stated_s
         return None
+
+    def check_transport_stream(self, size: int) -> Shortfall | None:
+        """Do as `shortfall`. A broadcast is cut after any packet, and that is no loss."""
+        holes = self.holes
+        packet = read_unfinished_packet(holes, size)
+        if packet and self.lacks_reordered_frames():
+            return Shortfall(f"the file stops at {float(self.video_s):.2f} s, and lacks frames before its last")
+        if packet and packet.cuts_video(self.stream.id, self.stream.codec_context.name):
+            return self.report_cut_frame()
+        is_uneven = all(size % stride for stride in STRIDES) or self.has_rest(size)
+        is_damaged = holes.is_near(holes.latest_s, holes.latest_s, holes.damaged)
+        return self.report_cut_frame() if is_uneven and is_damaged else None
+
+    def report_cut_frame(self) -> Shortfall:
+        return Shortfall(f"the file stops within a frame, at {float(self.video_s):.2f} s")
 
     def is_only_trailer(self, size: int | None) -> bool:
         """Return whether the bytes at which the demuxer gave up follow a whole Y4M. Of a pipe they are not known."""
@@ -155,36 +164,6 @@ class FileEnd:
         gaps = [later - earlier for earlier, later in pairwise(shown) if later > self.recent[-1][0]]
         return max(gaps, default=0) > 1.75 * max(steps)  # soft telecine shows a frame 1.5 times as long
 
-    def read_unfinished_packet(self, size: int) -> bytes:
-        """Return the part of a packet with which a transport stream ends, perhaps before zeros; empty if none."""
-        end_byte = self.find_final_zeros(size)
-        tail = self.holes.read(end_byte - HEAD_BYTES, min(end_byte, HEAD_BYTES))
-        zeros = size - end_byte
-        for length in TRANSPORT_BYTES:
-            for count in range(length, 0, -1):  # the longest first, since a PID may look like a sync byte
-                if tail[-count::-length].startswith(SYNC_BYTES):
-                    missing = TRANSPORT_BYTES[0] - count
-                    is_cut = zeros < missing or (missing >= LEAST_ZEROS and zeros > length - count)
-                    return tail[-count:] if is_cut else b""
-        return b""
-
-    def find_final_zeros(self, size: int) -> int:
-        """Return where the zeros begin with which a file ends; its size if there are none."""
-        while chunk := self.holes.read(size - MOST_PADDING_BYTES, min(size, MOST_PADDING_BYTES)):
-            data = chunk.rstrip(b"\0")
-            size -= len(chunk) - len(data)
-            if data:
-                break
-        return size
-
-    def stops_within_video_packet(self, size: int) -> bool:
-        """Return whether the unfinished last packet of a transport stream is one of the video."""
-        stub = self.read_unfinished_packet(size)
-        is_filled = self.find_final_zeros(size) + TRANSPORT_BYTES[0] - len(stub) <= size
-        if is_filled and self.stream.codec_context.name in STUFFED_WITH_ZEROS:
-            return False
-        return len(stub) > 2 and int.from_bytes(stub[1:3]) & PID_MASK == self.stream.id
-
     def stops_within_frame(self, size: int) -> bool:
         """Return whether the data stops within a frame, at the end of the file or before bytes that give none."""
         holes = self.holes
@@ -192,10 +171,6 @@ class FileEnd:
             return is_cut_gif(bytes(self.last))
         if self.name == "apng":
             return b"IEND" not in holes.read(holes.end_byte - MOST_HEADER_BYTES, MOST_PADDING_BYTES)
-        if self.name == "mpegts":  # a broadcast is cut after any packet, and that is no loss
-            is_uneven = all(size % length for length in TRANSPORT_BYTES) or self.has_rest(size)
-            is_damaged = holes.is_near(holes.latest_s, holes.latest_s, holes.damaged)
-            return self.stops_within_video_packet(size) or (is_uneven and is_damaged)
         if self.has_rest(size):
             start = FRAME_STARTS.get(self.name)
             is_dropped = start and re.search(start, holes.read(holes.end_byte, 24))

@@ -19,6 +19,7 @@ MOST_HEADER_BYTES = 256
 """Between the payloads of two Matroska blocks lie the headers of a block, a group and a cluster."""
 
 MOST_PADDING_BYTES = 1 << 16
+LEAST_ZEROS = 16  # with fewer, whole data may end
 NEAR_FRAMES = 6
 """Reordering puts a damaged frame up to so many frames away from its gap."""
 
