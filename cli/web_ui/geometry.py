@@ -4,7 +4,7 @@ from pathlib import Path
 from typing import Any, cast
 
 from osediff_video import ImagePlan, VideoOptions, VideoPlan, probe
-from osediff_video.sources.still_image import find_window, read_source_image
+from osediff_video.sources.image_size import read_framing
 from osediff_video.types import Window
 
 FrameAndCrop = tuple[list[int], list[int]]
@@ -48,8 +48,7 @@ def measure_video(plan: VideoPlan) -> FrameAndCrop:
 
 
 def measure_image(source: Path, video: VideoOptions) -> FrameAndCrop:
-    image = read_source_image(source, VideoOptions(rotate=video.rotate)).image
-    return locate_window((len(image), image.shape[1]), find_window(image, video.crop, source))
+    return locate_window(*read_framing(source, video))
 
 
 def locate_window(size: tuple[int, int], window: Window | None) -> FrameAndCrop:

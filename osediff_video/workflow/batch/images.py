@@ -17,11 +17,11 @@ from osediff_video.job.stopwatch import Stopwatch
 from osediff_video.planning.output_format import output_size
 from osediff_video.planning.rough_size import estimate_image_bytes
 from osediff_video.run.image import run_image
+from osediff_video.sources.image_size import read_framed_size
 from osediff_video.sources.still_image import read_source_image
 from osediff_video.types.progress import Progress
 from osediff_video.workflow.batch.listener import QUICK_IMAGE_S, Listener
 from osediff_video.workflow.batch.models import ModelCache
-from osediff_video.workflow.batch.planning import read_framed_size
 from osediff_video.workflow.batch.records import Records
 from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
 from osediff_video.workflow.batch.verdicts import Verdicts

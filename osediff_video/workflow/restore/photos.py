@@ -6,8 +6,7 @@ from pathlib import Path
 
 from image_core.models.catalogue import BEST, usable_names
 from osediff_video.options.parsing import parse_size
-from osediff_video.options.video import VideoOptions
-from osediff_video.workflow.batch.planning import read_framed_size
+from osediff_video.sources.image_size import read_framed_size
 from osediff_video.workflow.restore.choice import Choice
 from osediff_video.workflow.restore.settings import MODEL, SPECS, Settings
 
@@ -17,7 +16,7 @@ MOST_SCALE = 4
 
 def choose_for_photo(source: Path, asked: Settings, uses_best: bool) -> Choice:
     """Choose the largest whole factor within the pixels of 4K. uses_best: from `takes_best`. Raises OseDiffError."""
-    height, width = read_framed_size(source, VideoOptions(rotate=asked.video.rotate, crop=asked.video.crop))
+    height, width = read_framed_size(source, asked.video)
     settings = asked.complete({"keep_date": True})
     if uses_best:
         settings = replace(settings, model=BEST)

@@ -18,10 +18,10 @@ from osediff_video.job.result_store import locate_part
 from osediff_video.media.probe import probe
 from osediff_video.planning.presets import read_preset
 from osediff_video.planning.room import check_disk
+from osediff_video.sources.image_size import read_image_size
 from osediff_video.types.progress import Progress
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
-from osediff_video.workflow.batch.planning import read_image_size
 from osediff_video.workflow.batch.restore_item import RestoreItem
 from osediff_video.workflow.batch.runner import FILE_ERRORS, Runner, describe_failure
 from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
