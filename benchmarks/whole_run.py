@@ -78,7 +78,7 @@ def main() -> None:
     parser.add_argument("--scale", type=float, default=4)
     parser.add_argument("--frames", type=int, default=24)
     parser.add_argument("--ncnn", type=Path, help="such as realesr-general-x4v3.safetensors")
-    parser.add_argument("--turns", type=int, default=1)
+    parser.add_argument("--turns", type=int, default=3)
     parser.add_argument("--data", type=Path, help="see benchmarks/README.md; allows best and realesr-general")
     given = parser.parse_args()
     with peers_installed(given.data):

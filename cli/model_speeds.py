@@ -1,11 +1,11 @@
 """State the speed of models, for `models list` and the web UI."""
 
 FRAME_S = {
-    "lite-x2-small": {2: 0.029},
-    "lite-x2": {2: 0.044},
-    "lite": {4: 0.134},
-    "best": {2: 0.112, 4: 0.165},
-    "realesr-general": {2: 0.182, 4: 0.231},
+    "lite-x2-small": {2: 0.045},
+    "lite-x2": {2: 0.058},
+    "lite": {4: 0.262},
+    "best": {2: 0.191, 4: 0.298},
+    "realesr-general": {2: 0.348, 4: 0.440},
 }
 """By factor, of whole jobs on 320x240 and one core, as in the manual's table of times."""
 
