@@ -19,8 +19,10 @@ HEAD = LINE + rb"(?:%s)??[ \t]*(%s)(?:[ \t]*-->[ \t]*|,(?=\d+:))(%s)" % (LABEL, 
 BLOCK = HEAD + rb"(?s:.*?)(?=%s|\Z)" % HEAD
 EVENT = LINE + rb"(?:Dialogue|Comment):[^,]*, *(%s), *(%s)" % (CLOCK, CLOCK) + REST
 FRAMES = LINE + rb"\{(\d+)\}\{(\d*)\}" + REST
+XML_CLOCK = rb'"(\d+:\d+:\d+\.\d+)"'
+PARAGRAPH = rb"(?s)<(?:\w+:)?p\b[^>]*?\sbegin=%s[^>]*?\send=%s.*?</(?:\w+:)?p>\s*" % (XML_CLOCK, XML_CLOCK)
 CUES = {
-    ".srt": BLOCK, ".vtt": BLOCK, ".sbv": BLOCK, ".sub": BLOCK, ".ass": EVENT, ".ssa": EVENT,
+    ".srt": BLOCK, ".vtt": BLOCK, ".sbv": BLOCK, ".sub": BLOCK, ".ass": EVENT, ".ssa": EVENT, ".ttml": PARAGRAPH,
     ".idx": LINE + rb"timestamp: *(%s)()" % CLOCK + REST,
     ".smi": rb"(?is)<sync\s+start\s*=\s*\"?(\d+)().*?(?=<sync\s+start\s*=\s*\"?(\d+)|</body|\Z)",
 }  # fmt: skip
@@ -46,10 +48,15 @@ def retime_subtitles(data: bytes, suffix: str, cut: Cut, video: Path) -> bytes:
         per_s = (stated and Fraction(stated[1].decode())) or probe(video).frame_rate
         head += b"{1}{1}%.3f\n" % float(per_s)
         text = text[stated.end() :].lstrip() if stated else text
-    if not re.search(pattern, text):
+    if not re.search(pattern, text) or (suffix == ".ttml" and has_other_times(text)):
         raise ValueError("its times cannot be read")
     text = re.sub(pattern, lambda cue: retime_cue(cue, suffix, cut, per_s), text)
     return head + text if re.search(pattern, text) else b""
+
+
+def has_other_times(ttml: bytes) -> bool:
+    """Return whether TTML has times beside those of its paragraphs, or counts in frames or ticks."""
+    return len(re.findall(rb"\s(?:begin|end|dur)\s*=", ttml)) != 2 * len(re.findall(PARAGRAPH, ttml))
 
 
 def retime_cue(cue: re.Match[bytes], suffix: str, cut: Cut, per_s: Fraction) -> bytes:

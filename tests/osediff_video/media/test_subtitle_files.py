@@ -36,6 +36,11 @@ FORMATS = [
     (".sub", "{1}{1}25\n{0}{25}a\n{75}{100}b\n", "{1}{1}25.000\n{50}{100}b\n"),
     (".sub", "00:00:01.00,00:00:02.00\na\n\n00:00:03.00,00:00:04.00\nb\n", "00:00:02.00,00:00:04.00\nb\n"),
     (
+        ".ttml",
+        '<div><p begin="00:00:00.5" end="00:00:01.0">a</p>\n<p begin="00:00:03.000" end="00:00:04.000">b</p></div>',
+        '<div><p begin="00:00:02.000" end="00:00:04.000">b</p></div>',
+    ),
+    (
         ".smi",
         "<BODY><SYNC Start=0>a<SYNC Start=1000>b<SYNC Start=3000>c<SYNC Start=6000>d</BODY>",
         "<BODY><SYNC Start=0>b<SYNC Start=2000>c</BODY>",
@@ -62,3 +67,10 @@ def test_a_part_without_cues_gives_nothing_and_unknown_times_are_refused():
     assert retime_subtitles(SRT[0].encode(), ".srt", Cut(Fraction(60)), None) == b""
     with pytest.raises(ValueError, match="times"):
         retime_subtitles(b"[10][20]text", ".sub", CUT, None)
+
+
+@pytest.mark.parametrize("other", ['<p begin="5s" end="6s">b</p>', '<div begin="00:00:01.0"/>', '<p dur="1s"/>'])
+def test_ttml_is_never_retimed_in_part(other):
+    text = f'<p begin="00:00:03.000" end="00:00:04.000">a</p>{other}'
+    with pytest.raises(ValueError, match="times"):
+        retime_subtitles(text.encode(), ".ttml", CUT, None)
