@@ -69,7 +69,9 @@ async function listBelow(entry) {
 /** Return the path of the open file that a companion is named after, or else of the likeliest. The server decides. */
 function findOwner(name, files) {
   const stemOf = (path) => path.split('/').at(-1).split('.')[0].toLowerCase();
-  const owner = files.find((file) => stemOf(file.label) === stemOf(name)) ?? (name.includes('/') && files[0]);
+  const namesake = files.find((file) => stemOf(file.label) === stemOf(name));
+  const likeliest = files.find((file) => name.includes('/') || stemOf(name).startsWith(stemOf(file.label)));
+  const owner = namesake ?? likeliest;
   if (!owner) throw new Error(NO_SOURCE);
   return owner.source;
 }

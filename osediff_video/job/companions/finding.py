@@ -1,5 +1,6 @@
 """Find companions by their names: subtitles, audio, XMP, Takeout's JSON, and the files of cameras."""
 
+import locale
 import os
 import re
 from collections.abc import Iterator
@@ -18,6 +19,10 @@ AUDIO = (".mka", ".ac3", ".eac3", ".dts", ".thd", ".aac", ".m4a", ".mp2", ".mp3"
 TIMED = (*SUBTITLES, *AUDIO)
 ANY_VIDEOS = (*VIDEOS, *MORE_VIDEOS)
 SUBTITLE_FOLDERS = "subs", "subtitles"
+LANGUAGE_ENDING = re.compile(r"[-_ ]+[(\[]?(?P<tag>(?P<language>[A-Za-z]{2,})(-[A-Z]{2})?)[)\]]?(?P<rest>\..+)")
+LANGUAGES = {*locale.locale_alias, "chinese", "hindi", "indonesian", "ukrainian", "vietnamese"}
+"""Names and codes of two letters. Any three small letters count as a code too."""
+
 EXTRA = re.compile(r"(\b|_)(sample|trailer)(\b|_)", re.IGNORECASE)
 
 TAKEOUT = ".supplemental-metadata"
@@ -41,7 +46,11 @@ def get_stem(path: Path) -> str:
 
 def find_companions(source: Path, target: Path) -> dict[Path, str]:
     """Return each companion of a source, and its name beside the target."""
-    return find_beside(source, target) | ({} if is_photo(target) else dict(find_in_subs(source, target)))
+    found = find_beside(source, target)
+    if not is_photo(target):
+        found |= find_by_language(source, target)
+        found |= find_in_subs(source, target)
+    return found
 
 
 def find_beside(source: Path, target: Path) -> dict[Path, str]:
@@ -74,6 +83,27 @@ def find_timed(folder: Path, source: Path, target: Path) -> Iterator[tuple[Path,
         if is_best and path.suffix.lower() in TIMED and path.is_file():
             new = target.name if old != get_stem(source) else get_stem(target)
             yield path, ".".join([new, *path.name.split(".")[old.count(".") + 1 :]])
+
+
+def find_by_language(source: Path, target: Path) -> Iterator[tuple[Path, str]]:
+    """Yield the subtitles and audio files whose language follows no dot, as in Film_de.srt and Film (English).srt."""
+    stem = fold_name(get_stem(source))
+    for path in list_alike(source.parent, stem, is_prefix=True):
+        ending = match_language(path.name, stem)
+        if ending and path.suffix.lower() in TIMED and path.is_file():
+            rivals = (video.stem for video in (*list_rivals(path, ANY_VIDEOS), target))
+            if not any(len(fold_name(rival)) > len(stem) and measure_fit(path.name, rival) for rival in rivals):
+                yield path, f"{get_stem(target)}.{ending['tag']}{ending['rest']}"
+
+
+def match_language(name: str, stem: str) -> re.Match[str] | None:
+    """Return the ending of a name that continues a folded stem with the code or the name of a language."""
+    for start in (at for at, letter in enumerate(name) if letter in "-_ " and fold_name(name[:at]) == stem):
+        if ending := LANGUAGE_ENDING.fullmatch(name, start):
+            word = ending["language"]
+            is_code = len(word) == 3 and word.islower()
+            return ending if is_code or word.lower() in LANGUAGES else None
+    return None
 
 
 def find_in_subs(source: Path, target: Path) -> Iterator[tuple[Path, str]]:
@@ -149,11 +179,13 @@ def list_rivals(path: Path, suffixes: tuple[str, ...]) -> list[Path]:
     return [one for one in list_alike(path.parent, path.name) if one.suffix.lower() in suffixes and one != path]
 
 
-def list_alike(folder: Path, name: str) -> list[Path]:
-    """Return the entries of a folder that have this name up to its first dot."""
+def list_alike(folder: Path, name: str, is_prefix: bool = False) -> list[Path]:
+    """Return the entries of a folder that have this name up to its first dot. is_prefix: or that begin with that."""
+    key = fold_name(name).partition(".")[0]
     with suppress(OSError):  # it may be entered, but not listed
         index = index_names(folder.absolute(), folder.stat().st_mtime_ns)
-        return [folder / found for found in sorted(index.get(fold_name(name).partition(".")[0], ()))]
+        keys = [other for other in index if other.startswith(key)] if is_prefix else [key]
+        return sorted(folder / found for other in keys for found in index.get(other, ()))
     return []
 
 
