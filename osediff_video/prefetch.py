@@ -49,12 +49,15 @@ def is_in_step() -> bool:
     return _IN_STEP.get()
 
 
-def prefetch[T](items: Iterable[T], depth: int, watch: Callable[[], None] = lambda: None) -> Generator[T]:
+def prefetch[T](
+    items: Iterable[T], depth: int, watch: Callable[[], None] = lambda: None, patience_s: float | None = None
+) -> Generator[T]:
     """Yield `items` in order while a thread computes up to `depth` of them in advance.
 
     An exception of the stage is raised here, after the items before it. When the reader stops early, the thread ends
     at its next item and the stage's `finally` blocks run before this generator is closed. watch: called every second
     while the reader waits; it may raise StageHangsError. The thread's activity is reported as often.
+    patience_s: how long closing waits for the thread, which is then left behind; None sets no limit.
     """
     if is_in_step():
         yield from items
@@ -90,7 +93,6 @@ def prefetch[T](items: Iterable[T], depth: int, watch: Callable[[], None] = lamb
 
     thread = threading.Thread(target=work, daemon=True)
     thread.start()
-    patience_s: float | None = None
     try:
         while not isinstance(item := _next(ready, watch), _End):
             yield item
@@ -165,5 +167,6 @@ def _next[T](ready: queue.Queue[T], watch: Callable[[], None]) -> T:
         try:
             return ready.get(timeout=WATCH_INTERVAL_S)
         except queue.Empty:
+            raise_if_stopped()
             watch()
             get_activity().poll()

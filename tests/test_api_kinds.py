@@ -162,6 +162,35 @@ def test_frames_of_pyav_keep_their_format_and_time(model, pix_fmt):
 
 
 @pytest.mark.integration
+def test_float_frames_of_pyav_stay_floats(model):
+    assert [frame.format.name for frame in upscale_frames(make_av_frames("gbrpf32le"), model=model)] == [
+        "gbrpf32le"
+    ] * 3
+
+
+@pytest.mark.integration
+def test_an_interpolated_batch_holds_the_results_of_its_own_frames():
+    batches = upscale_frames([TENSORS, TENSORS[:1], TENSORS[1:]], model="none", video=VideoOptions(interpolate="2x"))
+    assert [len(batch) for batch in batches] == [6, 2, 4]
+
+
+def test_big_endian_samples_keep_their_values_and_type(model):
+    native = ARRAYS[0].astype(np.uint16) * 250
+    result = model(native.astype(">u2"))
+    assert result.dtype == ">u2"
+    assert np.array_equal(result, model(native))
+
+
+def test_what_would_be_misread_is_named(model):
+    with pytest.raises(ValueError, match="one size"):
+        model([ARRAYS[0], ARRAYS[1, :8]])
+    with pytest.raises(TypeError, match="upscale_image"):
+        upscale_frames(ARRAYS[0], model=model)
+    with pytest.warns(UserWarning, match="start_s"):
+        upscale_frames(ARRAYS, model=model, video=VideoOptions(start_s=1))
+
+
+@pytest.mark.integration
 def test_frames_of_pyav_keep_missing_and_repeated_times_and_new_frames_lie_between():
     for times in ([None] * 3, [5, 5, None]):
         assert [frame.pts for frame in upscale_frames(make_av_frames("yuv420p", times), model="none")] == times

@@ -144,6 +144,25 @@ def test_all_received_frames_come_out_before_the_error_of_the_source(bound, erro
     assert np.array_equal(results, list(upscale_frames(frames, model="fast", max_delay_frames=bound)))
 
 
+def test_closing_does_not_wait_for_a_source_that_stalls():
+    is_stalled = threading.Event()
+    is_over = threading.Event()
+
+    def camera():
+        yield from make_pan(20)
+        is_stalled.set()
+        is_over.wait(60)
+        is_stalled.clear()
+
+    results = upscale_frames(camera(), model="none")
+    next(results)
+    while not is_stalled.wait(0.5):  # the chain reads ahead, until the source stalls
+        next(results)
+    results.close()
+    assert is_stalled.is_set()
+    is_over.set()
+
+
 def test_a_bounded_source_is_read_in_the_callers_thread_and_not_after_close():
     threads = []
 

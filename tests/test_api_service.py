@@ -7,6 +7,7 @@ import logging
 import pickle
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from fractions import Fraction
 from http.server import ThreadingHTTPServer
 from pathlib import Path
@@ -60,6 +61,23 @@ def test_the_options_of_a_call_are_laid_over_those_of_the_model(name):
     assert np.array_equal(upscale_image(IMAGE, model=model), before)
     with pytest.raises(ValueError, match=r"prefilter.*load_upscaler"):
         upscale_image(IMAGE, model=model, options=UpscaleOptions(prefilter="lite-x2"))
+
+
+@pytest.mark.parametrize("passed", [copy.copy, lambda options: pickle.loads(pickle.dumps(options))])
+def test_a_call_sets_options_back_to_their_default_and_leaves_the_scale(passed):
+    model = load_upscaler("lite-x2", UpscaleOptions(2, saturation=0, denoise=1))
+    options = passed(UpscaleOptions(saturation=1.0, denoise="auto"))
+    assert np.array_equal(upscale_image(IMAGE, model=model, options=options), upscale_image(IMAGE, model="lite-x2"))
+    assert model.with_changes(passed(replace(UpscaleOptions(), deblur=0.5))).options == replace(
+        model.options, deblur=0.5
+    )
+
+
+def test_a_model_saved_into_new_folders_is_copied_from_another_directory(monkeypatch):
+    OSEDiffPipeline.from_pretrained("lite").save_pretrained("checkpoints/step-1")
+    model = load_upscaler("checkpoints/step-1", device=torch.device("cpu"))
+    monkeypatch.chdir("checkpoints")
+    assert np.array_equal(copy.deepcopy(model)(IMAGE), model(IMAGE))
 
 
 @pytest.mark.integration

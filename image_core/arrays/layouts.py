@@ -37,7 +37,10 @@ def take_images(held: Any, name: str) -> list[ImageArray]:
     if isinstance(held, Sequence) and not isinstance(held, str):
         if any(getattr(image, "ndim", 3) > 3 for image in held):
             raise ValueError(f"{name}: expected one batch or a list of images, got a list of batches")
-        return [array for image in held for array in take_images(image, name)]
+        arrays = [array for image in held for array in take_images(image, name)]
+        if len(shapes := {array.shape[:2] for array in arrays}) > 1:
+            raise ValueError(f"{name}: expected images of one size, got {' and '.join(map(str, sorted(shapes)[:2]))}")
+        return arrays
     if not is_array(held):
         raise TypeError(f"{name}: expected an array, a tensor or a list of them, got a {type(held).__name__}")
     if held.ndim not in (3, 4) or held.shape[-3 if is_tensor(held) else -1] != 3 or 0 in held.shape:
@@ -60,8 +63,8 @@ def take_samples(image: Array, name: str) -> NDArray[Any]:
         image = image.detach().permute(1, 2, 0)
         image = image.float() if image.is_floating_point() else image  # NumPy has no bfloat16
         image = image.numpy() if image.is_cpu else to_host(image)
-    if image.dtype in (np.uint8, np.uint16):
-        return image
+    if image.dtype.type in (np.uint8, np.uint16):
+        return image.astype(image.dtype.type, copy=False)  # in this machine's byte order
     if image.dtype.kind not in "fiu" or image.itemsize == 1:
         raise ValueError(f"{name}: expected uint8, uint16 or floats from 0 to 1, got {image.dtype}")
     if image.dtype.kind != "f":

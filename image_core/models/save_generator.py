@@ -27,7 +27,8 @@ def save_generator(generator: nn.Module, source: Bundle, folder: Path) -> Bundle
     name = folder.resolve().name
     earlier = find_earlier_save(source, folder)
     if earlier is None:
-        with suppress(OSError):  # what is still there then is refused
+        with suppress(OSError):  # writing names the cause, and refuses what is still there
+            folder.parent.mkdir(parents=True, exist_ok=True)
             folder.rmdir()
         return write_generator(generator, source, folder, name)
     try:

@@ -41,6 +41,8 @@ def check_arguments[Function: Callable[..., Any]](function: Function) -> Functio
     @wraps(function)
     def call(*given: Any, **named: Any) -> Any:
         signature = read_signature(function)
+        if type(named.get("device")).__module__ == "torch":  # as in device=tensor.device
+            named["device"] = str(named["device"])
         for name, value in [*zip(signature.parameters, given, strict=False), *named.items()]:
             if name in function.__annotations__:
                 check_argument(name, value, function.__annotations__[name])

@@ -10,6 +10,7 @@ from typing import Any, ClassVar, Literal, get_args
 from image_core.options import needs
 from image_core.options.arguments import AnyPath, Converted, check_argument
 from image_core.options.controls import Control, given_controls
+from image_core.options.given import RemembersArguments
 from image_core.options.spec import LOADING, MODEL, RESTORATION, SIZE, check_options, documented, option, specs_of
 
 ColorFix = Literal["auto", "adain", "wavelet", "none"]
@@ -43,7 +44,7 @@ def control(name: str, help: str) -> Control:
 
 @documented
 @dataclass(frozen=True)
-class UpscaleOptions:
+class UpscaleOptions(RemembersArguments):
     """Hold settings for upscaling one image. Raises ValueError for a value out of range."""
 
     for_images: ClassVar[bool] = True

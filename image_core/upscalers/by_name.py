@@ -1,14 +1,16 @@
 """Load a model by the name that people give it, on the device and in the precision that fit it here."""
 
 import math
+import os
 from collections.abc import Callable
 from dataclasses import replace
 from functools import cache, partial
+from pathlib import Path
 from typing import Any, cast
 
 from image_core.kernel.choice import NO_KERNEL
 from image_core.kinds import ONNX
-from image_core.models.catalogue import NO_MODEL, find_model
+from image_core.models.catalogue import NO_MODEL, find_model, installed, resolve_tier
 from image_core.models.prefilters import find_prefilters
 from image_core.models.read_capabilities import read_capabilities
 from image_core.options.arguments import AnyPath, check_arguments
@@ -83,7 +85,8 @@ def load_upscaler(
             "precision": precision,
             "engine": engine,
         }
-        return make_reloadable(upscaler, name), announcement
+        is_path = os.path.exists(name) and resolve_tier(name) not in installed()  # noqa: PTH110 - never raises
+        return make_reloadable(upscaler, Path(name).absolute() if is_path else name), announcement
 
     def load_parts(name: str, settings: UpscaleOptions | None) -> tuple[Upscaler, str]:
         choice = choose_model(name, device, precision, report_once, engine)

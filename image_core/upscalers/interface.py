@@ -17,9 +17,11 @@ from image_core.device.workers import Workers
 from image_core.engines.interface import Engine, Networks
 from image_core.errors import CheckpointError, NotFiniteError
 from image_core.images import ImageArray, factor_between, scaled_size
+from image_core.options.arguments import check_argument
 from image_core.options.capabilities import Capabilities
-from image_core.options.changes import FIXED_AT_LOAD, has_default_scale, override
+from image_core.options.changes import FIXED_AT_LOAD
 from image_core.options.controls import Controls, choose_calibration, chosen_controls
+from image_core.options.given import select_given
 from image_core.options.needs import LATENT
 from image_core.options.objections import judge_options, raise_refusal, require
 from image_core.options.upscale import MAX_STRENGTH, UpscaleOptions, with_defaults
@@ -100,13 +102,14 @@ class Upscaler(Traits):
     @overload
     def __call__(self, images: Sequence[AnyArray], size: Size | None = None) -> list[AnyArray]: ...
     def __call__(self, images: Any, size: Size | None = None) -> Any:
-        """Upscale RGB images with the model alone, each by itself: no temporal filter, `restore_color` or `faces`.
+        """Upscale RGB images with the model alone, each by itself: no temporal filter, colour corrections or `faces`.
 
         images: an array or a tensor, a batch, or a list of images of one size and type.
         size: height and width of the results, in place of the scale.
 
         Returns the same kind of object. Raises TypeError or ValueError for other images, or OutOfMemoryError.
         """
+        check_argument("size", size, Sequence | None)
         return give_images(self.upscale_arrays(take_images(images, "images"), size), images)
 
     def upscale_arrays(self, images: Sequence[ImageArray], size: Size | None = None) -> list[ImageArray]:
@@ -235,8 +238,7 @@ class Upscaler(Traits):
 
     def with_changes(self, options: UpscaleOptions) -> Upscaler:
         """Return the same model with those of the options that are set. Raises CheckpointError or ValueError."""
-        changed = override(self.options, options)
-        changed = changed if has_default_scale(options) else replace(changed, scale=options.scale)
+        changed = replace(self.options, **select_given(options))
         for name in FIXED_AT_LOAD:
             if getattr(changed, name) != getattr(self.options, name):
                 raise ValueError(f"options: {name} is fixed when a model is loaded; give it to load_upscaler")

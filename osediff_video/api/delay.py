@@ -70,6 +70,7 @@ def fit_delay(plan: VideoPlan, model: Upscaler, max_frames: int) -> VideoPlan:
 def check_fits(least: Pipeline, max_frames: int) -> None:
     if least.lookahead_frames > max_frames:
         options = [spec.name for spec in list_scene_options(least.plan.options)]
+        options += ["detail_every"] if least.plan.options.detail_every != 1 else []
         own = [stage.name for stage in least.plan.stages if stage.lookahead]
         names = ", ".join([*options, *own] or [stage.name for stage in least.stages if stage.lookahead])
         raise ValueError(

@@ -8,6 +8,8 @@ from fractions import Fraction
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypedDict, Unpack, overload
 
+import numpy as np
+
 from image_core.arrays.layouts import is_tensor
 from image_core.arrays.placement import get_namespace
 from image_core.device.workers import THREADS
@@ -127,8 +129,12 @@ def upscale_frames(
 def check_settings(frames: object, video: VideoOptions, fps: Fraction | float | None, max_delay: int | None) -> None:
     if (not isinstance(frames, Iterable) and not hasattr(frames, "__getitem__")) or isinstance(frames, str | bytes):
         raise TypeError(f"frames: expected images or a tensor, got a {type(frames).__name__}; upscale takes a path")
+    if isinstance(frames, np.ndarray) and frames.ndim == 3 and frames.shape[2] <= 4:
+        raise TypeError(f"frames: got one image of the shape {frames.shape}; pass a list of them, or use upscale_image")
     if video.deinterlace not in ("auto", "off"):
         warnings.warn("deinterlace has no effect on frames in memory; pass the file to upscale", stacklevel=3)
+    if video.start_s or video.end_s is not None:
+        warnings.warn("start_s and end_s have no effect on frames in memory; pass only those frames", stacklevel=3)
     if fps is not None and not 0 < fps <= MAX_FPS:
         raise ValueError(f"fps: expected a number above 0, up to {MAX_FPS}, got {fps}")
     if max_delay is not None and max_delay < 0:

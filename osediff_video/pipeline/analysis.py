@@ -22,6 +22,9 @@ from osediff_video.types import Frame
 DECODER_PATIENCE_S = 120.0
 MOST_DECODED = 4
 
+ITERATOR_PATIENCE_S = 1.0
+"""For stopping. A program's own source, such as a frozen camera, may never return."""
+
 
 class Marks(NamedTuple):
     """Hold what the analysis sets in a frame."""
@@ -103,7 +106,8 @@ def prefetch_frames(frames: Iterable[Frame], plan: VideoPlan) -> Generator[Frame
     """Decode frames in a thread of their own. Raises StageHangsError."""
     info = plan.info
     frame_bytes = info.height * info.width * (4 if info.alpha else 3) * (2 if info.bit_depth > 8 else 1)
-    return prefetch(frames, max(1, min(MOST_DECODED, QUEUE_BYTES // frame_bytes)), Watchdog(plan))
+    depth = max(1, min(MOST_DECODED, QUEUE_BYTES // frame_bytes))
+    return prefetch(frames, depth, Watchdog(plan), ITERATOR_PATIENCE_S if info.container == "arrays" else None)
 
 
 class Watchdog:

@@ -153,8 +153,13 @@ class ArraySource:
             if not self.is_batched:
                 yield result
                 continue
+            if batch and self.batch_ends and frame.index >= self.batch_ends[0]:
+                self.batch_ends.popleft()
+                yield stack(batch)
+                batch = []
             batch.append(result)
-            if self.batch_ends and frame.index + 1 >= self.batch_ends[0]:
+            # at another rate, a frame may have further results
+            if self.batch_ends and frame.index + 1 >= self.batch_ends[0] and output.frame_rate == self.info.frame_rate:
                 self.batch_ends.popleft()
                 yield stack(batch)
                 batch = []

@@ -34,7 +34,7 @@ class AvFormat:
 
     def __init__(self, first: VideoFrame, rate: Fraction = Fraction(25)) -> None:
         self.pix_fmt = "rgba" if first.format.has_palette else first.format.name
-        self.bit_depth = max(8, depth_of(self.pix_fmt))
+        self.bit_depth = min(max(8, depth_of(self.pix_fmt)), 16)
         self.has_alpha = has_alpha(self.pix_fmt)
         self.rate = float(rate)
         self.color = color_tags(first, self.rate)
