@@ -16,7 +16,7 @@ from av.stream import Stream
 from av.subtitles.stream import SubtitleStream
 from av.video.stream import VideoStream
 
-from osediff_video.media.accessors import get_stream, read_rational
+from osediff_video.media.accessors import get_context, get_stream, read_rational
 from osediff_video.media.audio import AudioTranscoder
 from osediff_video.media.audio_changes import Excerpt, ParameterWatch
 from osediff_video.media.chapters import carried_chapters
@@ -25,7 +25,7 @@ from osediff_video.media.cut import Cut
 from osediff_video.media.demuxing.timeline import Timeline, frame_rate
 from osediff_video.media.file_tags import carried_tags, timecode_at
 from osediff_video.media.payload import PayloadDigest, Payloads, is_content, numbered
-from osediff_video.media.reading.edits import Edits
+from osediff_video.media.reading.edits import Edits, measure_skipped_start
 from osediff_video.media.remux import StreamCopy, SubtitleConverter, SubtitleMerger, SubtitleMover, SubtitleUnpacker
 from osediff_video.media.slow_motion import AudioStretcher, slow_packet
 from osediff_video.media.stream_plan import StreamPlan, add_attachment, add_copy, plan_conversion
@@ -86,7 +86,8 @@ class OtherStreams:
             self.remuxers[plan.index] = StreamCopy(stream, self.output, self.cut)
             added = self.remuxers[plan.index].stream
             self.digests[added.index] = PayloadDigest(stream)
-            if stream.type == "audio" and stream.codec_context:
+            if isinstance(stream, AudioStream) and stream.codec_context:
+                self.shorten_priming(stream, added)
                 self.watches[plan.index] = ParameterWatch(stream, keeps_headers=self.target == "mpegts")
         elif plan.action == "rewrite" and plan.window is not None:
             self.remuxers[plan.index] = SubtitleMover(stream, self.output, self.cut, plan.window)
@@ -119,6 +120,15 @@ class OtherStreams:
         added.metadata.update(tags)
         if plan.action != "attach":
             added.disposition = stream.disposition
+
+    def shorten_priming(self, stream: AudioStream, added: Stream) -> None:
+        """Take the packets that an edit list hides from the samples that players skip, since those are not copied."""
+        context = get_context(added)
+        if context.initial_padding and "mov" in self.container.format.name and self.source.is_file():
+            with open_container(self.source, packets_only=True) as other:
+                skipped_s = measure_skipped_start(other.demux(other.streams[stream.index]))
+            skipped = round(skipped_s * stream.codec_context.sample_rate)
+            context.initial_padding = max(0, context.initial_padding - skipped)
 
     def tag_video(self, stream: VideoStream) -> None:
         """Give the upscaled stream the tags of the source's stream."""

@@ -1,5 +1,8 @@
 """Leave out what an edit list does not show: a clip trimmed on a phone still holds all that was recorded."""
 
+from collections.abc import Iterable
+from fractions import Fraction
+
 from av.packet import Packet
 
 
@@ -22,3 +25,14 @@ class Edits:
         kept = [packet] if is_whole or self.lead_in is None else [self.lead_in, packet]
         self.has_begun, self.lead_in = True, None
         return kept
+
+
+def measure_skipped_start(packets: Iterable[Packet]) -> Fraction:
+    """Return the seconds from a stream's first packet to the first one that is kept."""
+    edits = Edits()
+    first_pts = None
+    for packet in packets:
+        first_pts = packet.pts if first_pts is None else first_pts
+        if kept := edits.kept(packet):
+            return Fraction((kept[0].pts or 0) - (first_pts or 0)) * packet.time_base
+    return Fraction(0)
