@@ -29,7 +29,11 @@ SIZED, UNSIZED = ("matroska,webm", "asf", "flv"), ("mxf", "rm", "ivf")
 ENDINGS = re.compile(rb"\x1c\x53\xbb\x6b|\x12\x54\xc3\x67|\x11\x4d\x9b\x74|idx1|ix00|\d\dd[bc]\0{4}|mfra")
 """What follows the last frame: Matroska's cues, tags or seek head, an index, or an empty chunk of AVI."""
 
-FRAME_STARTS = {"matroska,webm": rb"(?s)[\xa0\xa3].{1,3}[\x81-\x84]|\x1f\x43\xb6\x75", "yuv4mpegpipe": b"FRAME"}
+FRAME_STARTS = {
+    "matroska,webm": rb"(?s)[\xa0\xa3].{1,3}[\x81-\x84]|\x1f\x43\xb6\x75",
+    "flv": rb"(?s)\0.{3}[\x08\x09]\0(?!\0[\0-\x0f])",  # a tag that is longer than the mark at the end
+    "yuv4mpegpipe": b"FRAME",
+}
 """Of formats whose demuxers drop an incomplete frame without a sign."""
 
 

@@ -319,3 +319,11 @@ def test_a_recording_that_begins_between_key_frames_has_lost_nothing(tmp_path):
     for packets in range(20, 40, 3):
         faults, _ = read_faults(tmp_path / f"{packets}.ts", data[188 * packets :])
         assert faults.lost and not faults.lost_s and not faults.corrupt_s
+
+
+def test_a_streamed_flv_has_lost_video_where_zeros_replace_its_end_but_not_for_a_trailer(tmp_path):
+    video = "-f lavfi -i testsrc2=s=64x48:d=2,noise=alls=60:allf=t -c:v libx264 -pix_fmt yuv420p"
+    ffmpeg(tmp_path, f"{video} -flvflags no_duration_filesize whole.flv")
+    data = (tmp_path / "whole.flv").read_bytes()
+    assert read_faults(tmp_path / "cut.flv", data[: len(data) // 2].ljust(len(data), b"\0"))[0].cut_short
+    assert not read_faults(tmp_path / "padded.flv", data + bytes(70_001))[0].cut_short
