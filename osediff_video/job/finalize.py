@@ -26,10 +26,11 @@ from osediff_video.job.track import Track, video_track
 from osediff_video.media.appearance import level_differences, tag_differences, time_differences
 from osediff_video.media.audio_changes import list_audio_differences
 from osediff_video.media.cut import Cut
+from osediff_video.media.demuxing.restarts import has_restarts
 from osediff_video.media.file_tags import timecode_at
 from osediff_video.media.gif_tags import gif_tags, with_record
 from osediff_video.media.probe import as_coded, probe
-from osediff_video.media.reading.packet_times import PacketTimes
+from osediff_video.media.reading.packet_times import PacketTimes, read_packet_times
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.side_data import CAPTIONS
 from osediff_video.media.stream_plan import StreamPlan
@@ -73,9 +74,7 @@ def finish_job(plan: VideoPlan, job: Job, progress: PassProgress, complete: Comp
     progress: of the final encode, where there is one. Raises OutputError or MediaError; the work stays.
     """
     faults = job.first_pass.faults if job.first_pass else collect_faults(plan)
-    jumps = tuple(plan.source.jumps)
-    if job.first_pass is not None:  # others may have read the source
-        jumps = job.first_pass.jumps
+    jumps = collect_jumps(plan, job)
     job.check_sources()  # before its other streams are read, and once more when they are
     segments = job.segments
     stored = read_source_times(plan)
@@ -120,6 +119,13 @@ def finish_job(plan: VideoPlan, job: Job, progress: PassProgress, complete: Comp
     except OutputError as error:  # the result is in place
         notes.append(str(error))
     return Ending(plan.target, check, notes, faults)
+
+
+def collect_jumps(plan: VideoPlan, job: Job) -> tuple[Jump, ...]:
+    """Return where the source's clock starts again; also after `--end`, or later audio would fall into the trim."""
+    if plan.options.end_s is not None and isinstance(plan.source, VideoSource) and has_restarts(plan.source.info):
+        return tuple(read_packet_times(plan.source.info).jumps)
+    return job.first_pass.jumps if job.first_pass else tuple(plan.source.jumps)  # others may have read the source
 
 
 def join_segments(assembly: Assembly, part: Path, plan: VideoPlan) -> Assembled:

@@ -5,6 +5,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from image_core.errors import MediaError
+from osediff_video.media.demuxing.restarts import has_restarts
 from osediff_video.options.video import VideoOptions
 from osediff_video.shots.cuts import read_cut_list
 from osediff_video.types import UPRIGHT, VideoInfo
@@ -22,7 +23,8 @@ def without_effect(info: VideoInfo, options: VideoOptions, of_images: bool = Fal
         yield "--keep-rotation: without effect, the source has no rotation tag"
     if info.color.matrix == RGB and (options.input_matrix, options.input_range) != ("auto", "auto"):
         yield "--input-matrix and --input-range: without effect, the source is RGB"
-    if not info.duration_s:
+    has_times = options.end_s is not None or options.cuts not in ("auto", "off")
+    if not (has_times and info.duration_s) or has_restarts(info):  # joined recordings state the duration of one
         return
     start_s, end_s = float(options.start_s or 0), info.duration_s
     if options.end_s is not None and options.end_s > end_s + 1 / info.frame_rate:

@@ -18,7 +18,7 @@ from osediff_video.media.container import (
 )
 from osediff_video.media.demuxing.timeline import BACK_S, FORWARD_S, LONGEST_REORDERING, Timeline
 from osediff_video.media.reading.hidden_frames import is_shown, is_skipped_frame
-from osediff_video.types import VideoInfo
+from osediff_video.types import Jump, VideoInfo
 
 
 @dataclass
@@ -28,6 +28,7 @@ class PacketTimes:
     packets: of all that an edit list shows, as the file stores them, so that they can check the reader's clock.
     restarts: those start again. untimed: number of packets without a time, from the first keyframe on.
     frames: of the packets that decode to a new frame or field, on the reader's continuous clock.
+    jumps: that make it continuous.
     first_s: of a keyframe that opens the file; frames before it may need others that the file does not hold.
     """
 
@@ -35,6 +36,7 @@ class PacketTimes:
     restarts: bool = False
     untimed: int = 0
     frames: list[float] = field(default_factory=list)
+    jumps: list[Jump] = field(default_factory=list)
     first_s: float | None = None
     latest_s: float | None = None
 
@@ -68,7 +70,7 @@ def read_packet_times(info: VideoInfo, end_s: float = math.inf) -> PacketTimes:
     with suppress(UnreadableError), open_container(info.path) as container:
         stream = video_stream(container, info.path)
         tick_s = ticks(stream)
-        timeline = Timeline(info.container)
+        timeline = Timeline(info.container, jumps=times.jumps)
         audio = (
             [one for one in list_tracks(container) if one.type == "audio"] if info.container == "mpegts" else ()
         )  # it tells a still from a jump

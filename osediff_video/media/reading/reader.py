@@ -31,6 +31,7 @@ from osediff_video.media.container import (
 from osediff_video.media.deinterlace import CONTEXT_FRAMES, Deinterlacer, without_combs
 from osediff_video.media.demuxing.holes import Holes
 from osediff_video.media.demuxing.programme import find_programme
+from osediff_video.media.demuxing.restarts import has_restarts
 from osediff_video.media.demuxing.successors import get_decoder
 from osediff_video.media.demuxing.timeline import Presentation, Shown, Timeline
 from osediff_video.media.file_end import FileEnd, Shortfall
@@ -168,7 +169,7 @@ class VideoSource:
         """Yield all frames, or with `seek` at least those from `start_s` on."""
         # what becomes of a frame depends on those before it, at any rate that fields come in
         context_s = Fraction(CONTEXT_FRAMES, 20) if self.deinterlace or self.follows_combs else 0
-        jump = seek and start_s is not None and start_s > 2 * SEEK_MARGIN_S + context_s
+        jump = seek and start_s is not None and start_s > 2 * SEEK_MARGIN_S + context_s and not has_restarts(self.info)
         with open_container(self.info.path, programme=self.programme) as container:
             stream = video_stream(container, self.info.path)
             frames = self.decode(container, stream, start_s, sought=jump)
@@ -285,6 +286,7 @@ class VideoSource:
         """
         timeline = Timeline(container.format.name)
         end = FileEnd(holes, sought)
+        faults = self.faults  # a later reading has its own by the time that this one is closed
         finer = max(1, round(ticks(stream) / self.info.time_base))
         try:
             for packet in readable_packets(container, list_tracks(container)):
@@ -310,9 +312,9 @@ class VideoSource:
             shortfall = end.shortfall(container.size, Fraction(container.duration or 0, av.time_base), bool(self.jumps))
         except UnreadableError as error:
             shortfall = None if end.is_only_trailer(container.size) else Shortfall(str(error))
-        # where recordings were joined, the counters of a transport stream break too
-        joins = [float(jump.at_s - self.info.begins_s) for jump in self.jumps]
-        self.faults.corrupt_s = [at for at in self.faults.corrupt_s if all(abs(at - join) > 1 for join in joins)]
+        finally:  # where recordings were joined, the counters of a transport stream break too
+            joins = [float(jump.at_s - self.info.begins_s) for jump in self.jumps]
+            faults.corrupt_s = [at for at in faults.corrupt_s if all(abs(at - join) > 1 for join in joins)]
         if shortfall and (self.end_s is None or end.video_s < self.end_s):
             self.faults.cut_short = shortfall.reason
             if shortfall.promised_s is not None:

@@ -15,7 +15,7 @@ from osediff_video.media import audio, remux
 from osediff_video.media.container import open_container, readable_packets
 from osediff_video.options.encoding import Encoding
 from tests.osediff_video.job.test_job import stopped_copy
-from tests.support.media_files import copy
+from tests.support.media_files import copy, read
 from tests.support.muxers import ffmpeg, mkvmerge
 
 pytestmark = pytest.mark.integration
@@ -234,3 +234,27 @@ def test_a_track_is_converted_where_the_muxer_refuses_a_packet(tmp_path, number)
     assert result.verification.ok and not [note for note in result.notes if "damaged" in note]
     assert list_codecs(result.target) == ["eac3", "aac"]
     assert len(decode(result.target)[1][1][1]) / RATE == pytest.approx(60, abs=0.1)
+
+
+@pytest.mark.parametrize("codec", ["aac", "ac3", "libopus"])
+@pytest.mark.parametrize("start_s", [0, 1.5])
+def test_a_losslessly_cut_mp4_keeps_the_start_of_its_audio_in_matroska(tmp_path, codec, start_s):
+    ffmpeg(tmp_path, f"{VIDEO} {noise(0)} -g 250 -pix_fmt yuv420p -c:a {codec} long.mp4")
+    ffmpeg(tmp_path, f"-ss {start_s} -i long.mp4 -c copy cut.mp4")
+    copy(tmp_path / "cut.mp4", tmp_path / "out.mkv")
+    check_audio(tmp_path / "cut.mp4", tmp_path / "out.mkv")
+
+
+@pytest.mark.parametrize(("suffix", "start_s", "part"), [(".ts", 2, 0), (".vob", 17, 0), (".ts", 37, 1)])
+def test_a_trim_of_joined_recordings_holds_only_its_own_part(tmp_path, suffix, start_s, part):
+    colours = "black", "white"
+    for number, seconds in enumerate([20, 40]):
+        video = f"-f lavfi -i color={colours[number]}:32x32:25:d={seconds}"
+        ffmpeg(tmp_path, f"{video} {noise(number, seconds)} -c:v mpeg2video -c:a mp2 {number}{suffix}")
+    joined = tmp_path / f"joined{suffix}"
+    joined.write_bytes(b"".join((tmp_path / f"{number}{suffix}").read_bytes() for number in range(2)))
+    result = copy(joined, tmp_path / "out.mkv", start_s=start_s, end_s=start_s + 1)
+    assert result.verification.ok and not result.faults.corrupt_s
+    assert {round(frame.image.mean() / 255) for frame in read(result.target)} == {part}
+    _, [(_, samples)] = decode(result.target)
+    assert len(samples) / RATE == pytest.approx(1, abs=0.06)
