@@ -1,6 +1,7 @@
 """Companions follow their video, ours are replaced with the result, and no other is lost."""
 
 import shutil
+import sys
 from pathlib import Path
 
 import av
@@ -49,6 +50,11 @@ def read_subtitles(folder="out"):
         ("a.b.mp4", "a.avi a.b.srt a.srt", "r.srt"),
         ("Film.mkv", "Film_de.srt Film-fre.ac3 Film_(English).sdh.vtt", "r.English.sdh.vtt r.de.srt r.fre.ac3"),
         ("a.b.mkv", "a.b_pt-BR.srt a.b_returns.srt a.b_II.srt a.b_x2.srt a.b_C.srt", "r.pt-BR.srt"),
+        ("B.mkv", "B_track3_[eng].srt B-ENG_sdh.srt B_old.srt B-it_follows.srt", "r.ENG_sdh.srt r.track3_eng.srt"),
+        ("E1.mkv", "E2.mkv Subs/E1_eng.srt Subs/German/E1.srt Subs/German/E2.srt", "r.German.srt r.eng.srt"),
+        ("Ep1.mkv", "Subs/Ep1.srt Subs/Ep2.srt Subs/2_English.srt", "r.2_English.srt r.srt"),
+        ("Trailer_Park_1.mkv", "Trailer_Park_2.mkv Subs/x.srt", ""),
+        ("Film.mkv", "Film-featurette.mkv sample-film.mkv Subs/x.srt", "r.x.srt"),
         ("Tape.mkv", "Tape_raw.avi Tape_raw.srt Tape_de.mp4 Tape_de.en.srt Tape_en.jpg", ""),
         ("a.avi", "a.mov a.srt a.mov.en.srt", "r.srt"),
         ("Film.mkv", "Subs/2_English.srt film-sample.mkv", "r.2_English.srt"),
@@ -93,6 +99,38 @@ def test_ours_are_known_after_the_result_is_deleted_and_those_of_a_copy_stay():
     Path("out/a.mp4").unlink()
     make()
     assert read_subtitles() == {"a.srt": SRT, "b.srt": SRT}
+
+
+@integration
+@pytest.mark.usefixtures("film")
+def test_a_repeat_takes_corrected_subtitles_but_keeps_edited_ones():
+    Path("Film.de.srt").write_text(SRT)
+    words = "upscale", "Film.mkv", "-o", "out/a.mp4", "--model", "none"
+    invoke(*words, code=0)
+    Path("out/a.de.srt").write_text("edited")
+    for name in ("Film.srt", "Film.de.srt"):
+        Path(name).write_text(SHIFTED)
+    invoke(*words, code=0)
+    assert read_subtitles() == {"a.srt": SHIFTED, "a.de.srt": "edited"}
+
+
+@integration
+@pytest.mark.skipif(sys.platform == "win32", reason="it has no such modes")
+@pytest.mark.usefixtures("film")
+def test_an_unchanged_companion_becomes_as_private_as_its_result():
+    make()
+    Path("out/a.mp4").chmod(0o600)
+    make()
+    assert Path("out/a.srt").stat().st_mode & 0o077 == 0
+
+
+@integration
+@pytest.mark.usefixtures("film")
+def test_a_folder_leaves_out_a_result_that_lies_beside_its_source():
+    Path("Film.mkv").rename("out/Film.mkv")
+    invoke("upscale", "out/Film.mkv", "--model", "none", "--scale", "2", code=0)
+    invoke("upscale", "out", "-o", "all", "--model", "none", "--scale", "2", code=0)
+    assert [path.name for path in Path("all").glob("*.mkv")] == ["Film_x2.mkv"]
 
 
 @integration

@@ -3,6 +3,7 @@
 import os
 from collections import Counter
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from pathlib import Path
 
 import click
@@ -101,15 +102,27 @@ def without_results(pairs: list[tuple[Path, Path]]) -> list[tuple[Path, Path]]:
     """Return the pairs but for sources that are results of others, which *.mp4 and folders hold on the second day."""
     makers = {target.absolute(): source for source, target in pairs}
     stems = {target.with_suffix("") for target in makers if target.name}
+    by_stem = {(source.parent, source.stem): source for source, _ in pairs}
 
     def is_result(source: Path) -> bool:
+        beginnings = ((source.parent, source.stem[:end]) for end in range(1, len(source.stem)))
+        if any(is_earlier_result(source, by_stem[key]) for key in beginnings if key in by_stem):
+            return True
         # one that would be written over itself is refused later, by its name
         return makers.get(source.absolute(), source) != source or find_result_stem(source.absolute()) in stems
 
-    kept = [(source, target) for source, target in pairs if not is_result(source)]
-    if left := [source.name for source, _ in pairs if is_result(source)]:
+    results = {source for source, _ in pairs if is_result(source)}
+    if left := [source.name for source, _ in pairs if source in results]:
         say(f"note: left out, as results of others: {', '.join(left[:5])}{', ...' * (len(left) > 5)}")
-    return kept
+    return [(source, target) for source, target in pairs if source not in results]
+
+
+def is_earlier_result(path: Path, source: Path) -> bool:
+    from osediff_video.job.result_store import is_made_of
+
+    with suppress(OSError, MediaError):  # its own job reports that
+        return path.is_file() and is_made_of(path, source)
+    return False
 
 
 def told_apart(pairs: list[tuple[Path, Path]], what: str) -> list[tuple[Path, Path]]:

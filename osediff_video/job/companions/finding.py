@@ -1,6 +1,5 @@
 """Find companions by their names: subtitles, audio, XMP, Takeout's JSON, and the files of cameras."""
 
-import locale
 import os
 import re
 from collections.abc import Iterator
@@ -11,6 +10,7 @@ from pathlib import Path
 from image_core.errors import OutputError
 from osediff_video.files.suffixes import IMAGES, UNREADABLE_IMAGES, VIDEOS, is_media, is_photo
 from osediff_video.files.target import fold_name
+from osediff_video.job.companions.languages import find_language_ending, is_language
 from osediff_video.job.result_store import find_record
 from osediff_video.sources.kinds import MORE_VIDEOS
 
@@ -19,11 +19,14 @@ AUDIO = (".mka", ".ac3", ".eac3", ".dts", ".thd", ".aac", ".m4a", ".mp2", ".mp3"
 TIMED = (*SUBTITLES, *AUDIO)
 ANY_VIDEOS = (*VIDEOS, *MORE_VIDEOS)
 SUBTITLE_FOLDERS = "subs", "subtitles"
-LANGUAGE_ENDING = re.compile(r"[-_ ]+[(\[]?(?P<tag>(?P<language>[A-Za-z]{2,})(-[A-Z]{2})?)[)\]]?(?P<rest>\..+)")
-LANGUAGES = {*locale.locale_alias, "chinese", "hindi", "indonesian", "ukrainian", "vietnamese"}
-"""Names and codes of two letters. Any three small letters count as a code too."""
+EXTRA = re.compile(
+    r"(?:(?:^|[-._ ])(?:trailer|sample)|-(?:scene|clip|interview|behindthescenes|deleted(?:scene)?|featurette|short"
+    r"|extra|other))$",
+    re.IGNORECASE,
+)
+"""Ends the name of a film's extra, by the rules of Jellyfin."""
 
-EXTRA = re.compile(r"(\b|_)(sample|trailer)(\b|_)", re.IGNORECASE)
+LEADING_SAMPLE = re.compile(r"sample[-._]", re.IGNORECASE)
 
 TAKEOUT = ".supplemental-metadata"
 TAKEOUT_LETTERS = 46
@@ -48,7 +51,7 @@ def find_companions(source: Path, target: Path) -> dict[Path, str]:
     """Return each companion of a source, and its name beside the target."""
     found = find_beside(source, target)
     if not is_photo(target):
-        found |= find_by_language(source, target)
+        found |= find_by_language(source.parent, source, target)
         found |= find_in_subs(source, target)
     return found
 
@@ -85,44 +88,50 @@ def find_timed(folder: Path, source: Path, target: Path) -> Iterator[tuple[Path,
             yield path, ".".join([new, *path.name.split(".")[old.count(".") + 1 :]])
 
 
-def find_by_language(source: Path, target: Path) -> Iterator[tuple[Path, str]]:
-    """Yield the subtitles and audio files whose language follows no dot, as in Film_de.srt and Film (English).srt."""
+def find_by_language(folder: Path, source: Path, target: Path) -> Iterator[tuple[Path, str]]:
+    """Do as `find_timed` for files whose language follows no dot, as in Film_de.srt and Film (English).srt."""
     stem = fold_name(get_stem(source))
-    for path in list_alike(source.parent, stem, is_prefix=True):
-        ending = match_language(path.name, stem)
+    for path in list_alike(folder, stem, is_prefix=True):
+        ending = find_language_ending(path.name, stem)
         if ending and path.suffix.lower() in TIMED and path.is_file():
-            rivals = (video.stem for video in (*list_rivals(path, ANY_VIDEOS), target))
-            if not any(len(fold_name(rival)) > len(stem) and measure_fit(path.name, rival) for rival in rivals):
-                yield path, f"{get_stem(target)}.{ending['tag']}{ending['rest']}"
-
-
-def match_language(name: str, stem: str) -> re.Match[str] | None:
-    """Return the ending of a name that continues a folded stem with the code or the name of a language."""
-    for start in (at for at, letter in enumerate(name) if letter in "-_ " and fold_name(name[:at]) == stem):
-        if ending := LANGUAGE_ENDING.fullmatch(name, start):
-            word = ending["language"]
-            is_code = len(word) == 3 and word.islower()
-            return ending if is_code or word.lower() in LANGUAGES else None
-    return None
+            videos = (*list_rivals(source.with_name(path.name), ANY_VIDEOS), target)
+            rivals = (video.stem for video in videos if len(fold_name(video.stem)) > len(stem))
+            if not any(measure_fit(path.name, rival) for rival in rivals):
+                yield path, get_stem(target) + ending
 
 
 def find_in_subs(source: Path, target: Path) -> Iterator[tuple[Path, str]]:
-    """Yield the subtitles of a video in Subs/ and Subs/NAME/, and their names beside the target."""
+    """Yield the subtitles of a video in Subs/, Subs/NAME/ and Subs/LANGUAGE/, and their names beside the target."""
+    stem = get_stem(target)
     for subs in (path for name in SUBTITLE_FOLDERS for path in list_alike(source.parent, name) if path.is_dir()):
-        named = dict(find_timed(subs, source, target))
+        named = dict([*find_timed(subs, source, target), *find_by_language(subs, source, target)])
         yield from named.items()
-        folders = [path for path in list_alike(subs, source.name) if fold_name(path.name) == fold_name(source.stem)]
-        for folder in [*folders, subs] if is_only_film(source, target) else folders:
-            for path in sorted(folder.glob("[!.]*")):
-                if path.suffix.lower() in SUBTITLES and path not in named:
-                    yield path, f"{get_stem(target)}.{path.name}"
+        for folder in sorted(subs.glob("[!.]*/")):
+            if fold_name(folder.name) == fold_name(source.stem):
+                yield from ((path, f"{stem}.{path.name}") for path in list_subtitles(folder))
+            elif is_language(folder.name):
+                for path, name in find_timed(folder, source, target):
+                    yield path, f"{stem}.{folder.name}{name.removeprefix(stem)}"
+        for path in list_subtitles(subs) if is_only_film(source, target) else ():
+            is_episode = named and name_series(path.stem) == name_series(source.stem)
+            if path not in named and not is_episode:
+                yield path, f"{stem}.{path.name}"
+
+
+def list_subtitles(folder: Path) -> list[Path]:
+    return [path for path in sorted(folder.glob("[!.]*")) if path.suffix.lower() in SUBTITLES]
+
+
+def name_series(stem: str) -> str:
+    """Return what the names of a series share: all before the first number."""
+    return re.split(r"\d", fold_name(stem))[0]
 
 
 def is_only_film(source: Path, target: Path) -> bool:
-    """Return whether the other videos in a folder are only results, samples and trailers."""
+    """Return whether the other videos in a folder are only results, samples and extras."""
     videos = (path for path in source.parent.glob("[!.]*") if path.suffix.lower() in ANY_VIDEOS)
     others = (path for path in videos if path.name not in (source.name, target.name))
-    return all(EXTRA.search(path.stem) or find_record(path) for path in others)
+    return all(EXTRA.search(path.stem) or LEADING_SAMPLE.match(path.stem) or find_record(path) for path in others)
 
 
 def list_sharing(path: Path, target: Path) -> list[Path]:

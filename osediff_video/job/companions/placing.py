@@ -111,11 +111,11 @@ class Companions:
 
     def write(self, result: Path) -> None:
         """Write each companion, as private as the result and its original, whose date it gets. Raises OutputError."""
-        for place, (path, digest, original) in self.waiting.items():
-            if os.path.lexists(place) and (hash_file(place) == digest or not self._is_ours(place)):
-                continue
+        for place, (path, _, original) in self.waiting.items():
             guards = [result, self.moved.get(place, place)]
             guards += find_guards(original, self.source) if original and self.source else []
+            if os.path.lexists(place) and (not self._is_ours(place) or self._is_another_files(place)):
+                continue
             try:
                 with replacing(place, guards) as part:
                     shutil.copyfile(path, part)
@@ -124,6 +124,12 @@ class Companions:
                         os.utime(part, ns=(status.st_atime_ns, status.st_mtime_ns))
             except OSError as error:
                 raise OutputError(f"{place}: cannot be written ({error.strerror})") from error
+
+    def is_settled(self, original: Path, place: Path) -> bool:
+        """Return whether a place has a file that stays: not ours, or with the date that it got from its original."""
+        if not place.is_file():
+            return os.path.lexists(place)
+        return place.stat().st_mtime_ns == original.stat().st_mtime_ns or not self._is_ours(place)
 
     def _find(self, source: Path) -> dict[Path, str]:
         found = find_companions(source, self.target)
@@ -158,11 +164,11 @@ class Companions:
 
 
 def add_missing(record: ResultRecord, source: Path, target: Path, options: VideoOptions) -> ResultRecord:
-    """Give a finished result the source's companions that it lacks, and return its record. Raises as `write`."""
+    """Give a finished result the source's new and changed companions, and return its record. Raises as `write`."""
     cut = Cut(options.start_s or None, options.end_s, slowdown=options.slowdown)
     companions = Companions(target, source, [record])
     for original, name in list(companions.of_source.items()):
-        if os.path.lexists(target.with_name(name_adapted(name, cut))):
+        if companions.is_settled(original, target.with_name(name_adapted(name, cut))):
             del companions.of_source[original]
     if companions.of_source:
         with tempfile.TemporaryDirectory() as scratch:

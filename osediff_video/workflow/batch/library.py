@@ -14,6 +14,7 @@ import psutil
 from image_core.errors import MediaError, OseDiffError
 from osediff_video.files.suffixes import is_video
 from osediff_video.files.target import result_name
+from osediff_video.job.companions.finding import EXTRA
 from osediff_video.job.ending import is_made
 from osediff_video.job.folder import job_folder
 from osediff_video.job.result_store import find_record
@@ -30,11 +31,6 @@ from osediff_video.workflow.batch.task import Task
 SIZE_LABEL = re.compile(r" - \d{2,4}[pi]$")
 NICE = 15
 
-EXTRA = re.compile(
-    r"(?:(?:^|[-._ ])(?:trailer|sample)|-(?:scene|clip|interview|behindthescenes|deleted(?:scene)?|featurette|short"
-    r"|extra|other))$",
-    re.IGNORECASE,
-)
 PART = re.compile(r"(?:[ _.-]+|(?<=[])}]))[(\[]?(?:cd|dvd|part|pt|dis[ck])[ _.-]*(?:\d+|[a-d])[)\]]?$", re.IGNORECASE)
 
 

@@ -1,11 +1,12 @@
 """Watch a folder for files that arrive, and hand each on when it is complete."""
 
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 
 from image_core.errors import MediaError, OutputError
 from osediff_video.files.suffixes import VIDEOS
+from osediff_video.job.companions.finding import ANY_VIDEOS, TIMED, find_companions
 from osediff_video.sources.kinds import MORE_VIDEOS
 from osediff_video.workflow.batch.walk import Found, walk
 
@@ -37,6 +38,8 @@ def complete_files(
 ) -> Iterator[Path]:
     """Yield the videos and images below a folder, each when it is complete, and again when it was replaced.
 
+    A video also comes again when one of its subtitle or audio files arrives later.
+
     settle_s: seconds for which size and time of change must stay as they are.
     output: folder of results, which are not upscaled again.
     once: end when all that is there was handed on, last what is empty or cannot be read, so that its job fails.
@@ -45,7 +48,9 @@ def complete_files(
     handed: dict[Path, Stamp] = {}
     settling: dict[Path, tuple[Stamp, float]] = {}
     while True:
-        for path in arrived(folder, output):
+        found = list(walk(folder, output, enters_discs=True))
+        companions = {one.path for one in found if one.path.suffix.lower() in TIMED and not is_watched(one)}
+        for path in (*companions, *select_watched(found)):  # what arrives together is handed on once
             stamp, now = stamp_of(path), time.monotonic()
             if stamp is None or handed.get(path) == stamp:
                 settling.pop(path, None)
@@ -56,19 +61,23 @@ def complete_files(
             elif now - since[1] >= settle_s and not is_written_to(path):
                 handed[path] = stamp
                 del settling[path]
-                yield path
+                yield from list_owners(path, handed) if path in companions else [path]
         if once and not settling:
             yield from (one.path for one in walk(folder, output, enters_discs=True) if is_unreadable(one))
             return
         sleep(min(POLL_S, settle_s))
 
 
-def arrived(folder: Path, output: Path | None = None) -> list[Path]:
-    """Return the videos and images below a folder. What cannot be read is passed over: a share may be away a while.
+def select_watched(found: Iterable[Found]) -> list[Path]:
+    """Return the videos and images. What cannot be read is passed over: a share may be away a while."""
+    return sorted(one.path for one in found if is_watched(one))
 
-    output: a folder that is left out.
-    """
-    return sorted(found.path for found in walk(folder, output, enters_discs=True) if is_watched(found))
+
+def list_owners(companion: Path, handed: Iterable[Path]) -> list[Path]:
+    """Return those of the files that a companion follows."""
+    folders = companion.parents[:3]  # it may lie in Subs/NAME/
+    videos = (path for path in handed if path.suffix.lower() in ANY_VIDEOS and path.parent in folders)
+    return [video for video in videos if companion in find_companions(video, video)]
 
 
 def is_watched(found: Found) -> bool:

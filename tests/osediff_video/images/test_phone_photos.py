@@ -14,7 +14,7 @@ from osediff_video.images.image_file import read_image, write_image
 from osediff_video.images.multi_picture import end_of_jpeg
 from osediff_video.images.profiles import to_srgb
 from osediff_video.sources.open import open_source
-from osediff_video.workflow.batch.watch import arrived
+from osediff_video.workflow.batch.watch import complete_files
 from tests.support.media_files import sample_image
 
 XMP = b"""<x:xmpmeta xmlns:x="adobe:ns:meta/"><rdf:RDF xmlns:rdf="http://www.w3.org/1999/02/22-rdf-syntax-ns#">
@@ -75,7 +75,7 @@ def test_a_heic_is_an_image_wherever_it_is_named(tmp_path):
     path = tmp_path / "x.HEIC"
     path.write_bytes(heic(sample_image(0)))
     assert isinstance(probe(path, scale=2), ImagePlan) and read_frame(path).shape == sample_image(0).shape
-    assert arrived(tmp_path) == [path]
+    assert list(complete_files(tmp_path, 0, once=True)) == [path]
     with pytest.raises(MediaError, match="is an image"):
         open_source(path, VideoOptions())
 

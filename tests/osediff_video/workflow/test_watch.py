@@ -13,7 +13,7 @@ from osediff_video import MediaError, OutputError
 from osediff_video.job.folder import job_folder
 from osediff_video.media.probe import probe
 from osediff_video.workflow.batch.on_done import command_words, run_on_done
-from osediff_video.workflow.batch.watch import arrived, check_watched, complete_files, is_written_to
+from osediff_video.workflow.batch.watch import check_watched, complete_files, is_written_to
 from tests.cli.test_cli import run
 from tests.support.media_files import sample_image, write_video
 
@@ -30,7 +30,7 @@ def test_camcorder_files_are_taken_and_partial_downloads_are_not(tmp_path):
     for name in ("a.dv", "b.MOD", "c.m2t", "d.mpg.part"):
         (tmp_path / name).write_bytes(b"\0\0\x01\xba")
     (tmp_path / "go.mod").write_text("module example")
-    assert [path.name for path in arrived(tmp_path)] == ["a.dv", "b.MOD", "c.m2t"]
+    assert [path.name for path in complete_files(tmp_path, 0, once=True)] == ["a.dv", "b.MOD", "c.m2t"]
 
 
 def test_files_are_handed_on_once_they_no_longer_change(tmp_path):
@@ -62,6 +62,15 @@ def test_folders_within_are_watched_but_for_results_and_unfinished_work(tmp_path
         (tmp_path / name).write_bytes(b"whole")
     found = list(complete_files(tmp_path, SETTLE_S, output=tmp_path / "out", once=True))
     assert found == [tmp_path / "a.mp4", tmp_path / "b" / "c" / "d.png"]
+
+
+def test_a_video_is_handed_on_again_for_a_late_subtitle_only(tmp_path):
+    for name in ("a.mp4", "a.srt", "b.mp4"):
+        (tmp_path / name).write_bytes(b"whole")
+    files = complete_files(tmp_path, SETTLE_S)
+    assert [next(files).name, next(files).name] == ["a.mp4", "b.mp4"]
+    (tmp_path / "b.en.srt").write_bytes(b"late")
+    assert next(files).name == "b.mp4"
 
 
 def test_a_replaced_file_is_handed_on_again(tmp_path):
