@@ -169,14 +169,17 @@ class VideoSource:
         """Yield all frames, or with `seek` at least those from `start_s` on."""
         # what becomes of a frame depends on those before it, at any rate that fields come in
         context_s = Fraction(CONTEXT_FRAMES, 20) if self.deinterlace or self.follows_combs else 0
-        jump = seek and start_s is not None and start_s > 2 * SEEK_MARGIN_S + context_s and not has_restarts(self.info)
+        jump = seek and start_s is not None and start_s > 2 * SEEK_MARGIN_S + context_s
         with open_container(self.info.path, programme=self.programme) as container:
             stream = video_stream(container, self.info.path)
-            frames = self.decode(container, stream, start_s, sought=jump)
             if jump and start_s is not None:
                 first = None
+                seek_s = start_s - context_s - SEEK_MARGIN_S
+                can_seek = not has_restarts(self.info)  # else a seek may hit any part
+                frames = self.decode(container, stream, start_s, can_seek, None if can_seek else seek_s)
                 with suppress(av.FFmpegError):  # a raw stream has no times to look for
-                    container.seek(int((start_s - context_s - SEEK_MARGIN_S) * 1_000_000))
+                    if can_seek:
+                        container.seek(int(seek_s * 1_000_000))
                     first = next(frames, None)
                 if first is None or first[1] is None or first[1] * self.info.time_base > start_s - context_s:
                     # no index, or one that lies: read from the beginning instead
@@ -185,7 +188,7 @@ class VideoSource:
                     return
                 yield from self.progressive(itertools.chain([first], frames))
             else:
-                yield from self.progressive(frames)
+                yield from self.progressive(self.decode(container, stream, start_s))
 
     def progressive(self, frames: Iterator[Timed]) -> Iterator[TimedProgressive]:
         def found(pts: int | None) -> None:
@@ -199,11 +202,17 @@ class VideoSource:
         return without_combs(frames, found) if self.follows_combs else ((Progressive(one), pts) for one, pts in frames)
 
     def decode(
-        self, container: InputContainer, stream: VideoStream, start_s: Fraction | None = None, sought: bool = False
+        self,
+        container: InputContainer,
+        stream: VideoStream,
+        start_s: Fraction | None = None,
+        sought: bool = False,
+        skipped_s: Fraction | None = None,
     ) -> Generator[Timed]:
         """Yield frames in order of presentation, and for a packet that gives none the last good frame at its time.
 
         sought: reading does not begin at the start of the file, so that less than all of it can be expected.
+        skipped_s: decoding begins at the first keyframe after this time.
         """
         decoder, codec = self.decoder(stream), stream.codec_context.name
         order = Presentation(codec, container.format.name)
@@ -211,7 +220,8 @@ class VideoSource:
         in_a_row = 0
         has_lost_key = False
         in_use: CodecContext = stream.codec_context
-        for packet in self.packets(container, stream, sought, holes):
+        packets = self.packets(container, stream, sought, holes)
+        for packet in packets if skipped_s is None else skip_to_keyframe(packets, skipped_s):
             frames = []
             if (following := get_decoder(packet)) is not in_use:  # the codec changes
                 assert isinstance(following, VideoCodecContext)
@@ -346,6 +356,13 @@ class VideoSource:
         at_s, known = float(self.info.since_start(stamp)), self.faults.corrupt_s
         if not known or at_s - known[-1] > 1:
             known.append(at_s)
+
+
+def skip_to_keyframe(packets: Iterator[Packet], time_s: Fraction) -> Iterator[Packet]:
+    def is_early(packet: Packet) -> bool:
+        return not packet.is_keyframe or packet.pts is None or packet.pts * packet.time_base < time_s
+
+    return itertools.dropwhile(is_early, packets)
 
 
 def drain(decoder: VideoCodecContext) -> list[VideoFrame]:

@@ -87,8 +87,8 @@ def test_an_index_that_lies_loses_no_frame(long, monkeypatch):
     """Where seeking lands behind the place, all is read from the beginning."""
     real, source = VideoSource.decode, VideoSource(probe(long), start_s=Fraction(40))
 
-    def late(self, container, stream, start_s=None, sought=False):
-        frames = real(self, container, stream, start_s, sought)
+    def late(self, container, stream, start_s=None, sought=False, *rest):
+        frames = real(self, container, stream, start_s, sought, *rest)
         return (frame for frame in frames if frame[1] > 45_000) if sought else frames
 
     monkeypatch.setattr(VideoSource, "decode", late)
