@@ -147,7 +147,7 @@ class ArraySource:
 
     def give_results(self, frames: Iterable[Frame], output: Format) -> Iterator[Any]:
         """Yield results as the kind of object that the first frame was, in batches if that was. Raises `error`."""
-        batch = []
+        batch: list[Any] = []
         for frame in frames:
             result = self.kind.give(frame, output)
             if not self.is_batched:
