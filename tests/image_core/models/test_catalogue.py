@@ -105,7 +105,7 @@ def test_nothing_is_downloaded_unasked(site):
     with pytest.raises(ModelNotFoundError, match=r"models pull tiny.*non-commercial"):
         load_upscaler("tiny")
     listed = " ".join(command("list").partition("models pull NAME")[2].split())
-    assert "tiny: x4 0.1 MB 2.2 min CC-BY-NC-4.0 (non-commercial use only) What tiny is for." in listed
+    assert "tiny: x4 0.1 MB 4.2 min CC-BY-NC-4.0 (non-commercial use only) What tiny is for." in listed
     assert "A maker" in command("show", "tiny") and not site.server.seen
 
 
