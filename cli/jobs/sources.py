@@ -105,7 +105,7 @@ def without_results(pairs: list[tuple[Path, Path]]) -> list[tuple[Path, Path]]:
     by_stem = {(source.parent, source.stem): source for source, _ in pairs}
 
     def is_result(source: Path) -> bool:
-        beginnings = ((source.parent, source.stem[:end]) for end in range(1, len(source.stem)))
+        beginnings = ((source.parent, source.stem[:end]) for end, letter in enumerate(source.stem) if letter == "_")
         if any(is_earlier_result(source, by_stem[key]) for key in beginnings if key in by_stem):
             return True
         # one that would be written over itself is refused later, by its name
