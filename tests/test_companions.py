@@ -54,6 +54,7 @@ def read_subtitles(folder="out"):
         ("E1.mkv", "E2.mkv Subs/E1_eng.srt Subs/German/E1.srt Subs/German/E2.srt", "r.German.srt r.eng.srt"),
         ("Ep1.mkv", "Subs/Ep1.srt Subs/Ep2.srt Subs/2_English.srt", "r.2_English.srt r.srt"),
         ("Trailer_Park_1.mkv", "Trailer_Park_2.mkv Subs/x.srt", ""),
+        ("Film.mkv", "Film.Trailer.1080p.mkv film-sample-720p.mkv Subs/x.srt", "r.x.srt"),
         ("Film.mkv", "Film-featurette.mkv sample-film.mkv Subs/x.srt", "r.x.srt"),
         ("Tape.mkv", "Tape_raw.avi Tape_raw.srt Tape_de.mp4 Tape_de.en.srt Tape_en.jpg", ""),
         ("a.avi", "a.mov a.srt a.mov.en.srt", "r.srt"),

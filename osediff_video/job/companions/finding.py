@@ -26,7 +26,7 @@ EXTRA = re.compile(
 )
 """Ends the name of a film's extra, by the rules of Jellyfin."""
 
-LEADING_SAMPLE = re.compile(r"sample[-._]", re.IGNORECASE)
+EXCERPT = re.compile(r"(?:\b|_)(sample|trailer)(?:\b|_)")
 
 TAKEOUT = ".supplemental-metadata"
 TAKEOUT_LETTERS = 46
@@ -131,7 +131,13 @@ def is_only_film(source: Path, target: Path) -> bool:
     """Return whether the other videos in a folder are only results, samples and extras."""
     videos = (path for path in source.parent.glob("[!.]*") if path.suffix.lower() in ANY_VIDEOS)
     others = (path for path in videos if path.name not in (source.name, target.name))
-    return all(EXTRA.search(path.stem) or LEADING_SAMPLE.match(path.stem) or find_record(path) for path in others)
+    return all(is_extra(path, source) or find_record(path) for path in others)
+
+
+def is_extra(video: Path, film: Path) -> bool:
+    """Return whether a name marks an extra. A word that the film's name has too is part of a title."""
+    marks = set(EXCERPT.findall(video.stem.lower())).difference(EXCERPT.findall(film.stem.lower()))
+    return bool(marks or EXTRA.search(video.stem))
 
 
 def list_sharing(path: Path, target: Path) -> list[Path]:
