@@ -112,10 +112,10 @@ class Companions:
     def write(self, result: Path) -> None:
         """Write each companion, as private as the result and its original, whose date it gets. Raises OutputError."""
         for place, (path, _, original) in self.waiting.items():
-            guards = [result, self.moved.get(place, place)]
-            guards += find_guards(original, self.source) if original and self.source else []
             if os.path.lexists(place) and (not self._is_ours(place) or self._is_another_files(place)):
                 continue
+            guards = [result, self.moved.get(place, place)]
+            guards += find_guards(original, self.source) if original and self.source else []
             try:
                 with replacing(place, guards) as part:
                     shutil.copyfile(path, part)

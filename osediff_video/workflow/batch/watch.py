@@ -5,9 +5,7 @@ from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 
 from image_core.errors import MediaError, OutputError
-from osediff_video.files.suffixes import VIDEOS
 from osediff_video.job.companions.finding import ANY_VIDEOS, TIMED, find_companions
-from osediff_video.sources.kinds import MORE_VIDEOS
 from osediff_video.workflow.batch.walk import Found, walk
 
 POLL_S = 1.0
@@ -85,7 +83,7 @@ def is_watched(found: Found) -> bool:
     suffix = found.path.suffix.lower()
     if found.kind == "image":
         return suffix not in PARTIAL
-    return found.kind == "video" and suffix in (*VIDEOS, *MORE_VIDEOS, ".mod")
+    return found.kind == "video" and suffix in (*ANY_VIDEOS, ".mod")
 
 
 def is_unreadable(found: Found) -> bool:
