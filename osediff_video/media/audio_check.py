@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from osediff_video.media.audio_amount import MARGIN_S, Amount, TrackMeter, measure_tracks
-from osediff_video.media.audio_offset import audio_offset, part_offset
+from osediff_video.media.audio_offset import audio_offset, find_first_played, part_offset
 from osediff_video.media.container import Reader, demux_over_damage, open_container, readable_packets
 from osediff_video.media.cut import Cut
 from osediff_video.media.stream_plan import StreamPlan
@@ -71,6 +71,9 @@ def check_audio(
         elif found.size and cut.slowdown == 1:  # stretched audio has another waveform
             offset_s = audio_moved(source, target, plan, moved_s, cut, place)
         difference = compare_amount(found, meter, plan, cut) or compare_start(found, meter, cut, moved_s)
+        if plan.action == "copy" and found.size and not difference:
+            played_s = find_first_played(target, place)
+            difference = compare_played(played_s, find_first_played(source, plan.index), meter, moved_s)
         tolerance_s = SOUND_TOLERANCE_S if is_exact else HEARD_TOLERANCE_S
         checks.append(TrackCheck(plan.index, offset_s, tolerance_s, difference and f"audio {number} {difference}"))
     return checks
@@ -111,3 +114,13 @@ def compare_start(found: Amount, expected: TrackMeter, cut: Cut, moved_s: Fracti
     if earliest_s - MARGIN_S <= (found.begin_s - moved_s) / cut.slowdown <= latest_s + MARGIN_S:
         return None
     return f"begins at {float(found.begin_s):.2f} s instead of {float(latest_s * cut.slowdown + moved_s):.2f} s"
+
+
+def compare_played(
+    played_s: Fraction | None, source_played_s: Fraction | None, expected: TrackMeter, moved_s: Fraction
+) -> str | None:
+    """Return a phrase on copied packets that players skip, because the result declares them the encoder's priming."""
+    if played_s is None or source_played_s is None or expected.least.begin_s is None:
+        return None
+    skipped_s = played_s - moved_s - max(source_played_s, expected.least.begin_s)
+    return f"is played without its first {float(skipped_s):.2f} s" if skipped_s > SHORTER_S else None

@@ -93,6 +93,11 @@ def beyond_strays(offset_s: Fraction, pieces: Iterable[Piece], begin_s: Fraction
     return offset_s if range_s <= ROUNDING_S else offset_s - max(-range_s, min(offset_s, range_s))
 
 
+def find_first_played(path: Path, index: int | None) -> Fraction | None:
+    """Return the time of the first sample that a decoder does not skip; None if it gives none."""
+    return next((time_s for time_s, _ in stamped_samples(path, index)), None)
+
+
 def first_audible(path: Path, index: int | None) -> Fraction | None:
     pieces = gapless(stamped_samples(path, index))
     return next((time_s for time_s, samples in pieces if np.abs(samples).max() > SILENCE), None)

@@ -13,6 +13,7 @@ import pytest
 from image_core.errors import OutputError
 from osediff_video.media import audio, remux
 from osediff_video.media.container import open_container, readable_packets
+from osediff_video.media.streams import OtherStreams
 from osediff_video.options.encoding import Encoding
 from tests.osediff_video.job.test_job import stopped_copy
 from tests.support.media_files import copy, read
@@ -243,6 +244,16 @@ def test_a_losslessly_cut_mp4_keeps_the_start_of_its_audio_in_matroska(tmp_path,
     ffmpeg(tmp_path, f"-ss {start_s} -i long.mp4 -c copy cut.mp4")
     copy(tmp_path / "cut.mp4", tmp_path / "out.mkv")
     check_audio(tmp_path / "cut.mp4", tmp_path / "out.mkv")
+
+
+@pytest.mark.parametrize("options", [{}, {"end_s": Fraction(3, 2)}], ids=["whole", "part"])
+def test_verification_fails_where_players_would_skip_copied_audio(tmp_path, monkeypatch, options):
+    monkeypatch.setattr("osediff_video.planning.other_streams.rehearse", lambda _, streams, *__: streams)
+    monkeypatch.setattr(OtherStreams, "shorten_priming", lambda *_: None)
+    ffmpeg(tmp_path, f"{VIDEO} {noise(0)} -g 250 -pix_fmt yuv420p long.mp4")
+    ffmpeg(tmp_path, "-ss 1 -i long.mp4 -c copy cut.mp4")
+    check = copy(tmp_path / "cut.mp4", tmp_path / "out.mkv", FAST, **options).verification
+    assert not check.ok and "audio 1 is played without its first 0." in check.differences[0]
 
 
 @pytest.mark.parametrize(("suffix", "start_s", "part"), [(".ts", 2, 0), (".vob", 17, 0), (".ts", 37, 1)])
