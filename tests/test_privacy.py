@@ -2,6 +2,7 @@
 
 import os
 import stat
+import struct
 from pathlib import Path
 
 import pytest
@@ -164,6 +165,20 @@ def test_what_replaces_a_file_is_no_more_open(is_edited):
     Path("Family/a.srt").write_text("changed")
     make("--overwrite")
     assert {name: mode(name) for name in modes} == modes and Path("out.srt").read_text() == "changed"
+
+
+@pytest.mark.parametrize("limited", ["Family/a.mp4", "Family/a_x1.mp4"], ids=["source", "replaced"])
+@pytest.mark.parametrize(("group_may", "expected"), [(0, 0o600), (4, 0o640)])
+def test_what_an_acl_allows_one_user_does_not_pass_to_the_group(limited, group_may, expected):
+    run("upscale", "Family/a.mp4", *PLAIN)
+    owner, user, group, mask, others = (1, 6, -1), (2, 4, 4321), (4, group_may, -1), (16, 4, -1), (32, 0, -1)
+    acl = struct.pack("<I" + "HHi" * 5, 2, *owner, *user, *group, *mask, *others)
+    try:
+        os.setxattr(limited, "system.posix_acl_access", acl)
+    except AttributeError, OSError:
+        pytest.skip("the file system has no POSIX ACLs")
+    run("upscale", "Family/a.mp4", *PLAIN, "--overwrite", "--crf", "30")
+    assert mode("Family/a_x1.mp4") == expected
 
 
 def test_the_copy_of_a_private_companion_is_private():

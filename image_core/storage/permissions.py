@@ -7,6 +7,7 @@ such as a `TemporaryDirectory`, gives all files in it an ACL for their owner alo
 import os
 import shutil
 import stat
+import struct
 import subprocess
 import sys
 from collections.abc import Iterator, Sequence
@@ -18,6 +19,8 @@ from image_core.storage.parts import name_part, remove_leftovers
 IS_WINDOWS = os.name == "nt"
 NO_WINDOW = getattr(subprocess, "CREATE_NO_WINDOW", 0)
 POSIX_ACLS = ("system.posix_acl_access", "system.posix_acl_default")
+ACL_GROUP = 4
+"""The tag of the entry for a file's own group."""
 
 
 def create_folder(folder: Path, *, private: bool) -> None:
@@ -43,8 +46,24 @@ def restrict(path: Path, guards: Sequence[Path]) -> None:
         for status in statuses:
             may_enter = (status.st_mode & 0o044) >> 2  # a folder, for those who may read a file
             mode &= status.st_mode | may_enter | ~0o077
+        # with an ACL of its own, the group's bits also limit those whom that names
+        if any(map(acl_excludes_group, guards)) and not read_acl(path):
+            mode &= ~stat.S_IRWXG
         if mode != before.st_mode:
             path.chmod(stat.S_IMODE(mode))
+
+
+def acl_excludes_group(path: Path) -> bool:
+    """Return whether an ACL keeps a file's own group from reading it. The mode then shows what named users may do."""
+    return any(tag == ACL_GROUP and not allowed & os.R_OK for tag, allowed, _ in read_acl(path))
+
+
+def read_acl(path: Path) -> list[tuple[int, ...]]:
+    """Return the tag, the permissions and the id of each entry of a POSIX ACL."""
+    if sys.platform == "linux":
+        with suppress(OSError):
+            return list(struct.iter_unpack("<HHI", os.getxattr(path, POSIX_ACLS[0])[4:]))
+    return []
 
 
 @contextmanager
