@@ -17,7 +17,7 @@ from osediff_video.sources.kinds import MORE_VIDEOS
 SUBTITLES = (".srt", ".ass", ".ssa", ".vtt", ".sub", ".idx", ".sbv", ".smi", ".sup", ".mks", ".scc", ".ttml")
 AUDIO = (".mka", ".ac3", ".eac3", ".dts", ".thd", ".aac", ".m4a", ".mp2", ".mp3", ".flac", ".wav", ".opus", ".ogg")
 TIMED = (*SUBTITLES, *AUDIO)
-ANY_VIDEOS = (*VIDEOS, *MORE_VIDEOS)
+ANY_VIDEOS = (*VIDEOS, *MORE_VIDEOS, ".mod")
 SUBTITLE_FOLDERS = "subs", "subtitles"
 EXTRA = re.compile(
     r"(?:(?:^|[-._ ])(?:trailer|sample)|-(?:scene|clip|interview|behindthescenes|deleted(?:scene)?|featurette|short"

@@ -83,7 +83,7 @@ def is_watched(found: Found) -> bool:
     suffix = found.path.suffix.lower()
     if found.kind == "image":
         return suffix not in PARTIAL
-    return found.kind == "video" and suffix in (*ANY_VIDEOS, ".mod")
+    return found.kind == "video" and suffix in ANY_VIDEOS
 
 
 def is_unreadable(found: Found) -> bool:

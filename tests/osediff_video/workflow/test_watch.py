@@ -64,13 +64,14 @@ def test_folders_within_are_watched_but_for_results_and_unfinished_work(tmp_path
     assert found == [tmp_path / "a.mp4", tmp_path / "b" / "c" / "d.png"]
 
 
-def test_a_video_is_handed_on_again_for_a_late_subtitle_only(tmp_path):
-    for name in ("a.mp4", "a.srt", "b.mp4"):
-        (tmp_path / name).write_bytes(b"whole")
+@pytest.mark.parametrize("video", ["b.mp4", "b.MOD"])
+def test_a_video_is_handed_on_again_for_a_late_subtitle_only(tmp_path, video):
+    for name in ("a.mp4", "a.srt", video):
+        (tmp_path / name).write_bytes(b"\0\0\1\xba whole")
     files = complete_files(tmp_path, SETTLE_S)
-    assert [next(files).name, next(files).name] == ["a.mp4", "b.mp4"]
+    assert [next(files).name, next(files).name] == ["a.mp4", video]
     (tmp_path / "b.en.srt").write_bytes(b"late")
-    assert next(files).name == "b.mp4"
+    assert next(files).name == video
 
 
 def test_a_replaced_file_is_handed_on_again(tmp_path):
