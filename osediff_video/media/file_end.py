@@ -10,10 +10,12 @@ from typing import NamedTuple
 
 from av.packet import Packet
 
+from image_core.storage.reading import open_input
 from osediff_video.media.demuxing.holes import LEAST_ZEROS, MOST_HEADER_BYTES, MOST_PADDING_BYTES, Holes
 from osediff_video.media.demuxing.stdin import standard_input
 from osediff_video.media.demuxing.transport import STRIDES
 from osediff_video.media.demuxing.transport_end import read_unfinished_packet
+from osediff_video.metadata.boxes import locate_boxes
 
 TOLERANCE_S = Fraction(1, 4)
 COUNT_TOLERANCE = 2  # some writers count a frame that they did not store
@@ -28,6 +30,9 @@ SIZED, UNSIZED = ("matroska,webm", "asf", "flv"), ("mxf", "rm", "ivf")
 
 ENDINGS = re.compile(rb"\x1c\x53\xbb\x6b|\x12\x54\xc3\x67|\x11\x4d\x9b\x74|idx1|ix00|\d\dd[bc]\0{4}|mfra")
 """What follows the last frame: Matroska's cues, tags or seek head, an index, or an empty chunk of AVI."""
+
+FILE_STARTS = b"FLV\x01", b"\x30\x26\xb2\x75", b"\x1a\x45\xdf\xa3"
+"""Of FLV, ASF and Matroska."""
 
 FRAME_STARTS = {
     "matroska,webm": rb"(?s)[\xa0\xa3].{1,3}[\x81-\x84]|\x1f\x43\xb6\x75",
@@ -79,6 +84,8 @@ class FileEnd:
         listed = len(self.stream.index_entries)  # of these FFmpeg reads what the edit list shows, fragments included
         if "mov" in self.name and not self.sought and self.count < listed - COUNT_TOLERANCE:
             return Shortfall(f"the index lists {listed} frames, the file holds {self.count}", stated_s)
+        if self.has_unread_file():
+            return Shortfall("another video is appended to the file, and cannot be read; join them with a video tool")
         if self.name == "mpegts":
             return self.check_transport_stream(size)
         if stated_s is None:
@@ -102,6 +109,15 @@ class FileEnd:
         is_uneven = all(size % stride for stride in STRIDES) or self.has_rest(size)
         is_damaged = holes.is_near(holes.latest_s, holes.latest_s, holes.damaged)
         return self.report_cut_frame() if is_uneven and is_damaged else None
+
+    def has_unread_file(self) -> bool:
+        """Return whether a second file follows the last packet. Joined with `cat`, MP4, FLV and WMV give the first."""
+        holes = self.holes
+        if "mov" in self.name and holes.path.is_file():
+            with open_input(holes.path) as file:
+                kinds = {box.kind for box in locate_boxes(file) if box.start >= holes.end_byte > 0}
+            return {b"ftyp", b"mdat"} <= kinds
+        return self.stated_bytes >= holes.end_byte > 0 and holes.read(int(self.stated_bytes), 4) in FILE_STARTS
 
     def report_cut_frame(self) -> Shortfall:
         return Shortfall(f"the file stops within a frame, at {float(self.video_s):.2f} s")

@@ -327,3 +327,13 @@ def test_a_streamed_flv_has_lost_video_where_zeros_replace_its_end_but_not_for_a
     data = (tmp_path / "whole.flv").read_bytes()
     assert read_faults(tmp_path / "cut.flv", data[: len(data) // 2].ljust(len(data), b"\0"))[0].cut_short
     assert not read_faults(tmp_path / "padded.flv", data + bytes(70_001))[0].cut_short
+
+
+@pytest.mark.parametrize("suffix", [".mp4", ".mov", ".flv", ".wmv", ".mkv", ".avi"])
+def test_files_joined_byte_by_byte_are_read_whole_or_have_lost_video(tmp_path, suffix):
+    for seconds in (1, 2):
+        ffmpeg(tmp_path, f"-f lavfi -i testsrc2=s=32x32:r=10:d={seconds} -pix_fmt yuv420p {seconds}{suffix}")
+    data = b"".join((tmp_path / f"{seconds}{suffix}").read_bytes() for seconds in (1, 2))
+    faults, count = read_faults(tmp_path / f"in{suffix}", data)
+    assert (count, faults.is_serious) in [(30, False), (10, True)]
+    assert not read_faults(tmp_path / f"in{suffix}", end_s=Fraction(1, 2))[0]
