@@ -92,7 +92,8 @@ def open_image(data: bytes) -> Image.Image:
 def decode_by_pillow(stored: bytes) -> Decoded:
     chunks = list(png.chunks(stored)) if stored.startswith(png.SIGNATURE) else []
     data = repair(stored)
-    notes = ["damaged metadata is left out"] if len(data) < len(stored) and not chunks else []
+    lacks_metadata = data != stored if data[4:8] == b"ftyp" else len(data) < len(stored) and not chunks
+    notes = ["damaged metadata is left out"] if lacks_metadata else []
     with open_image(data) as opened:
         opened.info.setdefault("icc_profile", read_profile(chunks))
         more_images = first_of_many(opened)

@@ -161,7 +161,7 @@ class ImageFile:
         if result.image.dtype == np.uint16 and suffix not in SIXTEEN_BIT:
             alpha = None if result.alpha is None else to_eight_bit(result.alpha)
             result = replace(result, image=to_eight_bit(result.image), alpha=alpha)
-            lost.append(f"16 bits become 8, {suffix} holds no more; write .png or .tif to keep them")
+            lost.append(f"16 bits become 8 in {suffix}; write .png or .tif to keep them")
         attached = result.metadata.attached
         if attached.names and not (attached.data and suffix in JPEG):
             metadata = replace(result.metadata, attached=NOTHING, xmp=without_claims(result.metadata.xmp))

@@ -4,7 +4,7 @@ import math
 import re
 import struct
 import zlib
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import numpy as np
@@ -20,7 +20,9 @@ UP = 2
 
 NAME = re.compile(rb"[A-Za-z]{4}")
 PICTURE = re.compile(rb"IHDR|PLTE|IDAT|fdAT")
-LEAST_BYTES = {b"tRNS": 1, b"acTL": 8, b"fcTL": 26, b"pHYs": 9}
+LEAST_BYTES = {b"acTL": 8, b"fcTL": 26, b"pHYs": 9}
+TRANSPARENCY_BYTES = {b"\0": 2, b"\2": 6}
+"""Of the chunk tRNS, by colour type: grey and RGB."""
 
 Chunk = tuple[bytes, bytes]
 """Name and data."""
@@ -51,9 +53,10 @@ def pack(name: bytes, body: bytes) -> bytes:
     return struct.pack(">I", len(body)) + name + body + struct.pack(">I", zlib.crc32(name + body))
 
 
-def pack_picture(found: Iterable[Chunk]) -> bytes:
+def pack_picture(found: Sequence[Chunk]) -> bytes:
     """Return a file of those chunks that make the picture, its animation and its resolution."""
-    kept = [chunk for chunk in found if PICTURE.match(chunk[0]) or len(chunk[1]) >= LEAST_BYTES.get(chunk[0], math.inf)]
+    least = LEAST_BYTES | {b"tRNS": TRANSPARENCY_BYTES.get(dict(found).get(b"IHDR", b"")[9:10], 1)}
+    kept = [chunk for chunk in found if PICTURE.match(chunk[0]) or len(chunk[1]) >= least.get(chunk[0], math.inf)]
     return SIGNATURE + b"".join(pack(*chunk) for chunk in [*kept, (b"IEND", b"")])
 
 

@@ -2,6 +2,7 @@
 
 import io
 import itertools
+import re
 
 from PIL import Image
 
@@ -15,15 +16,20 @@ BYTE_TYPES = (1, 7)
 END = b"\xff\xd9"
 COEFFICIENTS = 64
 
+EXIF_ITEM = re.compile(rb"(?s)(?<=infe\x02.{7})Exif")
+"""The type of an item in an AVIF. Decoders pass over one that they do not know."""
+
 
 def repair(data: bytes) -> bytes:
     """Return a file for Pillow. A PNG keeps only its picture. Raises ValueError, or what Pillow's decoders meet."""
     if data.startswith(png.SIGNATURE):
-        return png.pack_picture(png.chunks(data))
+        return png.pack_picture(list(png.chunks(data)))
     if data.startswith(START):
         return with_end(data if can_open(data) else drop_unreadable_segments(data))
     if data.startswith((b"II*\0", b"MM\0*")):
         return drop_unreadable_tags(data)
+    if data[4:8] == b"ftyp" and not can_open(data):
+        return EXIF_ITEM.sub(b"none", data)
     return keep_whole_chunks(data) if data[8:12] == b"WEBP" and not can_open(data) else data
 
 
@@ -57,9 +63,9 @@ def keep_whole_chunks(webp: bytes) -> bytes:
 
 def can_open(data: bytes) -> bool:
     try:
-        with Image.open(io.BytesIO(data), formats=["JPEG", "WEBP"]):
+        with Image.open(io.BytesIO(data), formats=["JPEG", "WEBP", "AVIF"]):
             return True
-    except OSError, ValueError:
+    except OSError, ValueError, RuntimeError:
         return False
 
 

@@ -65,7 +65,8 @@ def read_header(path: Path) -> FrameHeader:
             file.seek(0)
             with suppress_damage(Exception), Image.open(file) as opened:
                 return parse_header(path, opened, head, file)
-            return read_unusual_header(path) if head.startswith(DECODED) else FrameHeader(path, problem=UNKNOWN_KIND)
+            is_known = head.startswith(DECODED) or head.startswith(b"ftypavi", 4)
+            return read_unusual_header(path) if is_known else FrameHeader(path, problem=UNKNOWN_KIND)
     except ReadError:
         raise
     except Exception as error:  # decoders of malformed files raise what they happen to meet

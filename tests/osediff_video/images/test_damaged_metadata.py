@@ -30,6 +30,7 @@ def save(kind, **options):
 PNG, JPEG, GIF = save("PNG"), save("JPEG"), save("GIF")
 PROGRESSIVE = save("JPEG", progressive=True)
 WEBP = save("WEBP", exif=b"Exif\0\0" + BROKEN_EXIF, xmp=b"<x>" * 30)
+AVIF = save("AVIF", exif=b"Exif\0\0MM\0*" + struct.pack(">IHHHI4sI", 8, 1, 271, 2, 4, b"Cam", 0))
 DEEP = png.encode_deep(PIXELS.astype(np.uint16) * 257)
 TAGS = {270: "a description", 700: b"<x>" * 30, 34675: PROFILE}
 TIFFS = {"raw": save("TIFF", tiffinfo=TAGS, dpi=(72, 72)), "lzw": save("TIFF", tiffinfo=TAGS, compression="tiff_lzw")}
@@ -68,6 +69,7 @@ CHUNKS = {
     **{f"short {name.decode()}": png.pack(name, b"") for name in (
         b"gAMA", b"cHRM", b"sRGB", b"pHYs", b"iCCP", b"tRNS", b"cICP", b"iTXt", b"zTXt", b"acTL"
     )},
+    "tRNS of a palette": png.pack(b"tRNS", bytes(3)),
     "long XMP": png.pack(b"iTXt", b"XML:com.adobe.xmp\0\1\0\0\0" + zlib.compress(LONG_TEXT)),
     "long text": png.pack(b"zTXt", b"Comment\0\0" + zlib.compress(LONG_TEXT)),
     "long profile": png.pack(b"iCCP", b"p\0\0" + zlib.compress(PROFILE + bytes(2 << 20))),
@@ -101,6 +103,7 @@ WHOLE = {
     **{f"png, {name}": (PNG, insert(PNG, png.HEADER_END, chunk)) for name, chunk in CHUNKS.items()},
     **{f"png, late, {name}": (PNG, insert(PNG, -12, chunk)) for name, chunk in CHUNKS.items()},
     "png, 16 bits": (DEEP, insert(DEEP, png.HEADER_END, CHUNKS["checksum of tEXt"] + CHUNKS["long XMP"])),
+    "png, 16 bits, tRNS": (DEEP, insert(DEEP, png.HEADER_END, CHUNKS["tRNS of a palette"])),
     "png, no end": (PNG, PNG[:-12]),
     "png, checksum of the end": (PNG, PNG[:-4] + bytes(4)),
     "png, cut in a text": (PNG, PNG[:-12] + CHUNKS["long text"][:99]),
@@ -112,6 +115,8 @@ WHOLE = {
     "jpg, no end before fill bytes": (JPEG, JPEG[:-2] + b"\0\0\xff\xff\xaa" + NOISE),
     "jpg, no end before a preview": (JPEG, JPEG[:-2] + b"\0\0preview" + JPEG),
     "jpg, progressive, no end before a trailer": (PROGRESSIVE, PROGRESSIVE[:-2] + b"\xff\x12" + NOISE),
+    "avif, EXIF without its header": (AVIF, AVIF.replace(b"MM\0*", bytes(4))),
+    "avif, EXIF": (AVIF, AVIF.replace(b"MM\0*" + bytes([0, 0, 0, 8]), b"MM\0*\x7f\0\0\x08")),
     "webp, EXIF": (WEBP, WEBP),
     "webp, trailer": (WEBP, WEBP + NOISE),
     "webp, trailer within its size": (WEBP, with_riff_size(WEBP + NOISE, len(WEBP + NOISE) - 8)),
