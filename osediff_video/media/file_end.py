@@ -10,12 +10,11 @@ from typing import NamedTuple
 
 from av.packet import Packet
 
-from image_core.storage.reading import open_input
+from osediff_video.media.demuxing.file_tail import has_appended_movie, has_cut_fragment, is_cut_gif, is_cut_ogg
 from osediff_video.media.demuxing.holes import LEAST_ZEROS, MOST_HEADER_BYTES, MOST_PADDING_BYTES, Holes
 from osediff_video.media.demuxing.stdin import standard_input
 from osediff_video.media.demuxing.transport import STRIDES
 from osediff_video.media.demuxing.transport_end import read_unfinished_packet
-from osediff_video.metadata.boxes import locate_boxes
 
 TOLERANCE_S = Fraction(1, 4)
 COUNT_TOLERANCE = 2  # some writers count a frame that they did not store
@@ -84,6 +83,8 @@ class FileEnd:
         listed = len(self.stream.index_entries)  # of these FFmpeg reads what the edit list shows, fragments included
         if "mov" in self.name and not self.sought and self.count < listed - COUNT_TOLERANCE:
             return Shortfall(f"the index lists {listed} frames, the file holds {self.count}", stated_s)
+        if "mov" in self.name and self.holes.path.is_file() and has_cut_fragment(self.holes):
+            return self.report_cut_frame()
         if self.has_unread_file():
             return Shortfall("another video is appended to the file, and cannot be read; join them with a video tool")
         if self.name == "mpegts":
@@ -114,9 +115,7 @@ class FileEnd:
         """Return whether a second file follows the last packet. Joined with `cat`, MP4, FLV and WMV give the first."""
         holes = self.holes
         if "mov" in self.name and holes.path.is_file():
-            with open_input(holes.path) as file:
-                kinds = {box.kind for box in locate_boxes(file) if box.start >= holes.end_byte > 0}
-            return {b"ftyp", b"mdat"} <= kinds
+            return has_appended_movie(holes)
         return self.stated_bytes >= holes.end_byte > 0 and holes.read(int(self.stated_bytes), 4) in FILE_STARTS
 
     def report_cut_frame(self) -> Shortfall:
@@ -191,27 +190,14 @@ class FileEnd:
             return is_cut_gif(bytes(self.last))
         if self.name == "apng":
             return b"IEND" not in holes.read(holes.end_byte - MOST_HEADER_BYTES, MOST_PADDING_BYTES)
+        if self.name == "ogg":
+            return is_cut_ogg(holes, size)
         if self.has_rest(size):
             start = FRAME_STARTS.get(self.name)
             is_dropped = start and re.search(start, holes.read(holes.end_byte, 24))
             return bool(is_dropped) or holes.ends_damaged or bytes(self.last).endswith(bytes(LEAST_ZEROS))
         is_split = self.name == "mpeg" and size % SECTOR_BYTES == 0  # as the parts of a DVD title are
         return holes.ends_damaged and not is_split
-
-
-def is_cut_gif(packet: bytes) -> bool:
-    """Return whether the last packet of a GIF lacks the end of a block. Some writers omit the trailer."""
-    at = 13 + count_palette_bytes(packet[10:11]) if packet.startswith(b"GIF8") else 0
-    while packet.startswith((b"!", b","), at):
-        at += 2 if packet.startswith(b"!", at) else 11 + count_palette_bytes(packet[at + 9 : at + 10])
-        while at < len(packet) and packet[at]:
-            at += 1 + packet[at]
-        at += 1
-    return at != len(packet) and not packet.startswith(b";", at)
-
-
-def count_palette_bytes(flags: bytes) -> int:
-    return 6 << (flags[0] & 7) if flags >= b"\x80" else 0
 
 
 def end_of(packet: Packet) -> Fraction:

@@ -337,3 +337,24 @@ def test_files_joined_byte_by_byte_are_read_whole_or_have_lost_video(tmp_path, s
     faults, count = read_faults(tmp_path / f"in{suffix}", data)
     assert (count, faults.is_serious) in [(30, False), (10, True)]
     assert not read_faults(tmp_path / f"in{suffix}", end_s=Fraction(1, 2))[0]
+
+
+STREAMED = {
+    "fragments.mp4": "-g 10 -movflags frag_keyframe+empty_moov",
+    "hybrid.mp4": "-g 10 -movflags frag_keyframe",
+    "theora.ogv": "-c:v libtheora -c:a libvorbis",
+}
+
+
+@pytest.mark.parametrize("name", STREAMED)
+def test_a_file_without_a_stated_length_has_lost_video_where_it_is_cut_or_zeroed(tmp_path, name):
+    inputs = "-f lavfi -i testsrc2=s=64x64:r=10:d=4 -f lavfi -i anoisesrc=d=4:seed=1"
+    ffmpeg(tmp_path, f"{inputs} -pix_fmt yuv420p {STREAMED[name]} {name}")
+    path = tmp_path / name
+    data = path.read_bytes()
+    for trailer in (b"", *TRAILERS.values()):
+        assert not read_faults(path, data + trailer)[0]
+    for share in (0.35, 0.6):
+        part = data[: int(share * len(data))]
+        assert read_faults(path, part.ljust(len(data), b"\0"))[0].is_serious
+        assert read_faults(path, part)[0].is_serious
