@@ -1,12 +1,13 @@
 """Measure where each audio track begins and how much it holds, by reading the file apart from any writer."""
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
 
+from av.audio.frame import AudioFrame
 from av.packet import Packet
 
 from osediff_video.media.accessors import get_stream
@@ -22,6 +23,8 @@ from osediff_video.types import Jump
 
 MARGIN_S = Fraction(1, 4)
 """Audio so near a cut may fall on either side: a copy is cut at a packet, TrueHD at a keyframe."""
+
+PIECE_S = 0.1
 
 
 @dataclass
@@ -68,7 +71,8 @@ class TrackMeter:
             # where joined recordings overlap, a change of form or slow motion plays only one of them
             may_skip = len(self.forms) > 1 or self.cut.slowdown > 1
             overlaps = time_s is not None and time_s + seconds / 2 < self.end_s
-            self.add(time_s, seconds, is_optional=may_skip and overlaps)
+            for offset_s, piece_s in split_frame(frame):
+                self.add(None if time_s is None else time_s + offset_s, piece_s, is_optional=may_skip and overlaps)
             self.end_s = max(self.end_s, (time_s or 0) + seconds)
 
     def add(self, time_s: Fraction | None, size: float, is_optional: bool = False) -> None:
@@ -82,6 +86,13 @@ class TrackMeter:
             return margin_s > 0 or not self.cut.is_part
         is_early = self.cut.start_s is not None and time_s < self.cut.start_s - margin_s
         return not is_early and (self.cut.end_s is None or time_s < self.cut.end_s + margin_s)
+
+
+def split_frame(frame: AudioFrame) -> Iterator[tuple[Fraction, float]]:
+    """Yield the offset and seconds of each piece. Converted audio is cut within a frame, which may last a second."""
+    step = math.ceil(PIECE_S * frame.sample_rate)
+    for first in range(0, frame.samples, step):
+        yield Fraction(first, frame.sample_rate), min(step, frame.samples - first) / frame.sample_rate
 
 
 def measure_tracks(

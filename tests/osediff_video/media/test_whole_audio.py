@@ -269,3 +269,26 @@ def test_a_trim_of_joined_recordings_holds_only_its_own_part(tmp_path, suffix, s
     assert {round(frame.image.mean() / 255) for frame in read(result.target)} == {part}
     _, [(_, samples)] = decode(result.target)
     assert len(samples) / RATE == pytest.approx(1, abs=0.06)
+
+
+LONG_PACKETS = {
+    "camera.avi": "-af aresample=11024,asetnsamples=11024:p=0 -c:a pcm_u8",
+    "tta.mkv": "-c:a tta",
+    "wavpack.mkv": "-c:a wavpack",
+    "alac.mov": "-ar 8000 -c:a alac",
+    "adpcm.avi": "-ar 8000 -c:a adpcm_ima_wav",
+}
+
+
+@pytest.mark.parametrize("name", LONG_PACKETS)
+@pytest.mark.parametrize("suffix", [".mkv", ".mp4", ".mov"])
+@pytest.mark.parametrize("start_s", [None, Fraction(11, 10), Fraction(14, 10)], ids=str)
+@pytest.mark.sample(4)
+def test_a_trim_cuts_within_long_audio_packets(tmp_path, name, suffix, start_s):
+    ffmpeg(tmp_path, f"{VIDEO} {noise(0)} -c:v mjpeg -pix_fmt yuvj420p {LONG_PACKETS[name]} {name}")
+    end_s = Fraction(24, 10)
+    result = copy(tmp_path / name, tmp_path / f"out{suffix}", FAST, start_s=start_s, end_s=end_s)
+    assert result.verification.ok, str(result.verification)
+    check_audio(tmp_path / name, result.target, start_s, end_s)
+    _, [(_, samples)] = decode(result.target, is_result=True)
+    assert len(samples) / RATE == pytest.approx(end_s - (start_s or 0), abs=0.13)
