@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from av.packet import Packet
 
-from osediff_video.media.demuxing.file_tail import has_appended_movie, has_cut_fragment, is_cut_gif, is_cut_ogg
+from osediff_video.media.demuxing import file_tail
 from osediff_video.media.demuxing.holes import LEAST_ZEROS, MOST_HEADER_BYTES, MOST_PADDING_BYTES, Holes
 from osediff_video.media.demuxing.stdin import standard_input
 from osediff_video.media.demuxing.transport import STRIDES
@@ -60,6 +60,7 @@ class FileEnd:
         self.stream, self.name = holes.stream, holes.container_format
         self.stated_bytes = self.read_stated_size()
         self.count = 0
+        self.hides_frames = False
         self.video_s = self.all_s = Fraction(0)
         self.stays_until_s: Fraction | None = None
         self.last = Packet()
@@ -72,6 +73,7 @@ class FileEnd:
             self.all_s = max(self.all_s, end_of(packet))
             if is_video:
                 self.count += 1
+                self.hides_frames |= packet.is_discard
                 self.video_s = max(self.video_s, end_of(packet))
                 if packet.dts is not None and packet.pts is not None:
                     self.recent.append((packet.dts, packet.pts))
@@ -83,10 +85,10 @@ class FileEnd:
         listed = len(self.stream.index_entries)  # of these FFmpeg reads what the edit list shows, fragments included
         if "mov" in self.name and not self.sought and self.count < listed - COUNT_TOLERANCE:
             return Shortfall(f"the index lists {listed} frames, the file holds {self.count}", stated_s)
-        if "mov" in self.name and self.holes.path.is_file() and has_cut_fragment(self.holes):
+        if "mov" in self.name and self.holes.path.is_file() and file_tail.has_cut_fragment(self.holes):
             return self.report_cut_frame()
         if self.has_unread_file():
-            return Shortfall("another video is appended to the file, and cannot be read; join them with a video tool")
+            return Shortfall("an appended video cannot be read whole; join the files with a video tool")
         if self.name == "mpegts":
             return self.check_transport_stream(size)
         if stated_s is None:
@@ -112,10 +114,13 @@ class FileEnd:
         return self.report_cut_frame() if is_uneven and is_damaged else None
 
     def has_unread_file(self) -> bool:
-        """Return whether a second file follows the last packet. Joined with `cat`, MP4, FLV and WMV give the first."""
+        """Return whether a second file follows the last packet. Joined with `cat`, most formats give only the first."""
         holes = self.holes
         if "mov" in self.name and holes.path.is_file():
-            return has_appended_movie(holes)
+            # FFmpeg reads the fragments of a second file, but hides the first of them
+            return file_tail.has_appended_movie(holes, 0 if self.hides_frames else holes.end_byte)
+        if self.name == "ogg":
+            return file_tail.has_chained_ogg(holes)
         return self.stated_bytes >= holes.end_byte > 0 and holes.read(int(self.stated_bytes), 4) in FILE_STARTS
 
     def report_cut_frame(self) -> Shortfall:
@@ -187,11 +192,11 @@ class FileEnd:
         """Return whether the data stops within a frame, at the end of the file or before bytes that give none."""
         holes = self.holes
         if self.name == "gif":  # the last packet takes in all that cannot be parsed
-            return is_cut_gif(bytes(self.last))
+            return file_tail.is_cut_gif(bytes(self.last))
         if self.name == "apng":
             return b"IEND" not in holes.read(holes.end_byte - MOST_HEADER_BYTES, MOST_PADDING_BYTES)
         if self.name == "ogg":
-            return is_cut_ogg(holes, size)
+            return file_tail.is_cut_ogg(holes, size)
         if self.has_rest(size):
             start = FRAME_STARTS.get(self.name)
             is_dropped = start and re.search(start, holes.read(holes.end_byte, 24))

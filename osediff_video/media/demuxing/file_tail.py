@@ -11,11 +11,12 @@ OGG_HEADER_BYTES = 22
 OGG_END_OF_STREAM = 4
 
 
-def has_appended_movie(holes: Holes) -> bool:
-    """Return whether another MP4 follows the last packet of one."""
+def has_appended_movie(holes: Holes, after_byte: int) -> bool:
+    """Return whether another MP4 begins at or after a position."""
     with open_input(holes.path) as file:
-        kinds = {box.kind for box in locate_boxes(file) if box.start >= holes.end_byte > 0}
-    return {b"ftyp", b"mdat"} <= kinds
+        boxes = list(locate_boxes(file))
+    later = {box.kind for box in boxes if box.start >= after_byte}
+    return sum(box.kind == b"ftyp" for box in boxes) > 1 and {b"ftyp", b"mdat"} <= later
 
 
 def has_cut_fragment(holes: Holes) -> bool:
@@ -28,6 +29,11 @@ def has_cut_fragment(holes: Holes) -> bool:
     end_byte = boxes[-1].end
     is_cut = holes.read(end_byte + 4, 4) in (b"moof", b"mdat") or boxes[-1].kind == b"moof"
     return is_cut or holes.read(end_byte - LEAST_ZEROS, 2 * LEAST_ZEROS) == bytes(2 * LEAST_ZEROS)
+
+
+def has_chained_ogg(holes: Holes) -> bool:
+    """Return whether the first page of another stream follows the last packet of an Ogg file."""
+    return holes.end_byte > 0 and b"OggS\0\2" in holes.read(holes.end_byte, 2 * MOST_PADDING_BYTES)
 
 
 def is_cut_ogg(holes: Holes, size: int) -> bool:

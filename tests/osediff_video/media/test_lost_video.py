@@ -358,3 +358,16 @@ def test_a_file_without_a_stated_length_has_lost_video_where_it_is_cut_or_zeroed
         part = data[: int(share * len(data))]
         assert read_faults(path, part.ljust(len(data), b"\0"))[0].is_serious
         assert read_faults(path, part)[0].is_serious
+
+
+@pytest.mark.parametrize(
+    ("suffix", "options"),
+    [(".mp4", "-g 15 -movflags frag_keyframe+empty_moov+default_base_moof"), (".ogv", "-c:v libtheora -c:a libvorbis")],
+)
+def test_streamed_files_that_are_joined_are_read_whole_or_have_lost_video(tmp_path, suffix, options):
+    for number in range(2):
+        inputs = "-f lavfi -i testsrc2=s=32x32:r=10:d=4 -f lavfi -i sine=d=4"
+        ffmpeg(tmp_path, f"{inputs} -pix_fmt yuv420p {options} {number}{suffix}")
+    data = b"".join((tmp_path / f"{number}{suffix}").read_bytes() for number in range(2))
+    faults, count = read_faults(tmp_path / f"in{suffix}", data)
+    assert faults.is_serious == (count < 80)
