@@ -15,7 +15,10 @@ from osediff_video.job.result_store import find_record
 from osediff_video.sources.kinds import MORE_VIDEOS
 
 SUBTITLES = (".srt", ".ass", ".ssa", ".vtt", ".sub", ".idx", ".sbv", ".smi", ".sup", ".mks", ".scc", ".ttml")
-AUDIO = (".mka", ".ac3", ".eac3", ".dts", ".thd", ".aac", ".m4a", ".mp2", ".mp3", ".flac", ".wav", ".opus", ".ogg")
+AUDIO = (
+    ".mka", ".ac3", ".eac3", ".dts", ".thd", ".aac", ".m4a", ".mp2", ".mp3", ".flac", ".wav", ".opus", ".ogg", ".wma",
+    ".aif", ".aiff",
+)  # fmt: skip
 TIMED = (*SUBTITLES, *AUDIO)
 ANY_VIDEOS = (*VIDEOS, *MORE_VIDEOS, ".mod")
 SUBTITLE_FOLDERS = "subs", "subtitles"
