@@ -1,38 +1,35 @@
-"""Convert audio whose packets are too long to be cut where a trim asks. Compact cameras store a second in each."""
+"""Notice copied audio whose packets are too long to be cut where a trim asks. Compact cameras store a second each."""
 
-from collections import Counter
-from contextlib import suppress
 from fractions import Fraction
-from itertools import islice
-from pathlib import Path
 
-from osediff_video.media.accessors import get_stream
-from osediff_video.media.container import UnreadableError, list_tracks, open_container, readable_packets
-from osediff_video.media.stream_plan import StreamPlan, plan_conversion
+from av.packet import Packet
 
-LONGEST_S = Fraction(1024, 8000)
-"""A packet of AAC at its lowest usual rate, which is still copied."""
+from osediff_video.media.cut import Cut
 
-EXAMINED_PACKETS = 500
+MOST_OVERHANG_S = Fraction(1, 10)
+
+SHORT_CODECS = ("aac", "ac3", "eac3", "mp2", "mp3", "opus", "libopus", "vorbis")
+"""Their packets are short. One that seems long only has a gap after it."""
 
 
-def convert_long_packets(source: Path, streams: list[StreamPlan], container_format: str) -> list[StreamPlan]:
-    """Return the plans for a part of the source. Raises MediaError."""
-    copied = {plan.index for plan in streams if (plan.kind, plan.action) == ("audio", "copy")}
-    too_long = copied and copied & find_long_packets(source)
-    reason = "its packets are too long to be cut in place"
-    return [plan_conversion(plan, container_format, reason) if plan.index in too_long else plan for plan in streams]
+class CutWatch:
+    """Watch the packets of one track. misses_cut: one reaches far beyond the start or the end of the cut."""
 
+    def __init__(self, codec: str, cut: Cut) -> None:
+        self.bounds_s = [] if codec in SHORT_CODECS else [at for at in (cut.start_s, cut.end_s) if at is not None]
+        self.last_s: Fraction | None = None
+        self.misses_cut = False
 
-def find_long_packets(source: Path) -> set[int]:
-    """Return the indices of the streams in which several of the first packets are long; one may only span a gap."""
-    counts: Counter[int] = Counter()
-    last_pts: dict[int, int] = {}
-    with open_container(source) as container, suppress(UnreadableError):
-        for packet in islice(readable_packets(container, list_tracks(container)), EXAMINED_PACKETS):
-            index = get_stream(packet).index
-            if packet.pts is not None:
-                length = packet.duration or packet.pts - last_pts.get(index, packet.pts)
-                counts[index] += length * packet.time_base > LONGEST_S
-                last_pts[index] = packet.pts
-    return {index for index, count in counts.items() if count > 1}
+    def see(self, packet: Packet) -> None:
+        if not self.bounds_s or packet.pts is None:
+            return
+        time_s = packet.pts * packet.time_base
+        if packet.duration:
+            self.check(time_s, packet.duration * packet.time_base)
+        elif self.last_s is not None:  # the one before lasted until now, and this one may last as long
+            self.check(self.last_s, time_s - self.last_s)
+            self.check(time_s, time_s - self.last_s)
+        self.last_s = time_s
+
+    def check(self, begin_s: Fraction, length_s: Fraction) -> None:
+        self.misses_cut |= any(0 < bound_s - begin_s < length_s - MOST_OVERHANG_S for bound_s in self.bounds_s)

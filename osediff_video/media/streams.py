@@ -24,6 +24,7 @@ from osediff_video.media.container import Reader, UnreadableError, open_containe
 from osediff_video.media.cut import Cut
 from osediff_video.media.demuxing.timeline import Timeline, frame_rate
 from osediff_video.media.file_tags import carried_tags, timecode_at
+from osediff_video.media.long_packets import CutWatch
 from osediff_video.media.payload import PayloadDigest, Payloads, is_content, numbered
 from osediff_video.media.reading.edits import Edits, measure_skipped_start
 from osediff_video.media.remux import StreamCopy, SubtitleConverter, SubtitleMerger, SubtitleMover, SubtitleUnpacker
@@ -66,6 +67,7 @@ class OtherStreams:
         self.filled: set[int] = set()
         self.digests: dict[int, PayloadDigest] = {}
         self.watches: dict[int, ParameterWatch] = {}
+        self.cut_watches: dict[int, CutWatch] = {}
         self.moved = self.lost = 0
         self.waiting: Packet | None = None
         self.container = self.files.enter_context(open_container(source))
@@ -89,6 +91,7 @@ class OtherStreams:
             if isinstance(stream, AudioStream) and stream.codec_context:
                 self.shorten_priming(stream, added)
                 self.watches[plan.index] = ParameterWatch(stream, keeps_headers=self.target == "mpegts")
+                self.cut_watches[plan.index] = CutWatch(plan.codec, self.cut)
         elif plan.action == "rewrite" and plan.window is not None:
             self.remuxers[plan.index] = SubtitleMover(stream, self.output, self.cut, plan.window)
             added = self.remuxers[plan.index].stream
@@ -157,6 +160,8 @@ class OtherStreams:
                     is_after_cut = time_s is not None and time_s >= (self.cut.end_s or math.inf)
                     if stream.index in self.watches and not is_after_cut:
                         self.watches[stream.index].see(packet)
+                    if stream.index in self.cut_watches:
+                        self.cut_watches[stream.index].see(packet)
                     remuxer = self.remuxers[stream.index]
                     # images are predicted from others, which must stay
                     shown = [packet] if stream.type == "video" else edits[stream.index].kept(packet)
@@ -248,6 +253,10 @@ class OtherStreams:
             return remuxer.complete_plan(plan)
         if plan.index in self.watches and self.watches[plan.index].has_changed:
             return plan_conversion(plan, self.target, "its sample rate or its channels change")
+        if plan.index in self.cut_watches and self.cut_watches[plan.index].misses_cut:
+            converted = plan_conversion(plan, self.target, "its packets are too long to be cut in place")
+            is_lossless_in_mp4 = self.target == "mp4" and plan.codec in ("alac", "flac")
+            return replace(converted, to="flac") if is_lossless_in_mp4 else converted
         if remuxer and not remuxer.is_utf8:
             return replace(
                 plan, action="extract", reason=f"it is not UTF-8, so it cannot become {plan.to}", remedy=NO_UTF8

@@ -7,7 +7,6 @@ from image_core.errors import MediaError
 from osediff_video.files.suffixes import CONTAINERS
 from osediff_video.media.container import list_tracks, open_container
 from osediff_video.media.image_subtitles import MOVERS
-from osediff_video.media.long_packets import convert_long_packets
 from osediff_video.media.recording import Recording
 from osediff_video.media.slow_motion import plan_slowed
 from osediff_video.media.stream_plan import (
@@ -41,14 +40,11 @@ def plan_other_streams(
     streams = [with_window(stream, info) for stream in streams]
     streams = [plan_slowed(stream, container_format, options.slowdown) for stream in streams]
     streams = [plan_audio(stream, options.audio, container_format) for stream in streams]
-    is_part = bool(options.start_s or options.end_s)
-    if is_part:
-        streams = convert_long_packets(source, streams, container_format)
     notes: list[str] = []
     if order.encoding.tv:
         streams, notes = limit_sample_rates(source, streams, options.audio)
     if trials:
-        streams = rehearse(source, streams, container_format, info, is_part)
+        streams = rehearse(source, streams, container_format, info, bool(options.start_s or options.end_s))
     if not options.allow_damaged:
         check_audio_is_kept(source, streams)
     notes += [str(stream) for stream in streams if (stream.kind, stream.action) == ("video", "copy")]

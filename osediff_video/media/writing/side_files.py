@@ -13,7 +13,6 @@ from av.packet import Packet
 from image_core.errors import OutputError
 from osediff_video.media.container import ffmpeg_name, open_container, reason
 from osediff_video.media.cut import Cut
-from osediff_video.media.long_packets import convert_long_packets
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.slow_motion import plan_slowed
 from osediff_video.media.stream_plan import StreamPlan, add_copy, codec_name, plan_stream
@@ -57,8 +56,6 @@ def extract_streams(
     try:
         with open_container(source) as container:
             plans = [plan_in_matroska(plan, container.streams[plan.index], cut) for plan in extracted]
-        if cut.is_part:
-            plans = convert_long_packets(source, plans, "matroska")
         # a line before zero would make the muxer delay all lines
         filled = collect_streams(source, plans, replace(cut, start_s=cut.shift_s), jumps, collected)
         return [split_off(collected, index, extracted[index].name) for index in sorted(filled)]
@@ -75,7 +72,6 @@ def retime_file(path: Path, cut: Cut, folder: Path) -> Path | None:
             plans = [plan_slowed(plan_stream(one, "matroska", False), "matroska", cut.slowdown) for one in streams]
         if any(plan.action not in ("copy", "convert") for plan in plans):
             raise ValueError("Matroska cannot hold it")
-        plans = convert_long_packets(path, plans, "matroska")
         if not collect_streams(path, plans, replace(cut, start_s=cut.shift_s), (), collected):
             return None
         return split_off(collected, 0, "").path if path.suffix.lower() == ".sup" else collected

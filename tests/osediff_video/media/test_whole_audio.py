@@ -273,6 +273,7 @@ def test_a_trim_of_joined_recordings_holds_only_its_own_part(tmp_path, suffix, s
 
 LONG_PACKETS = {
     "camera.avi": "-af aresample=11024,asetnsamples=11024:p=0 -c:a pcm_u8",
+    "one_chunk.avi": "-af aresample=11025,asetnsamples=99999:p=0 -c:a pcm_u8",
     "tta.mkv": "-c:a tta",
     "wavpack.mkv": "-c:a wavpack",
     "alac.mov": "-ar 8000 -c:a alac",
@@ -292,3 +293,14 @@ def test_a_trim_cuts_within_long_audio_packets(tmp_path, name, suffix, start_s):
     check_audio(tmp_path / name, result.target, start_s, end_s)
     _, [(_, samples)] = decode(result.target, is_result=True)
     assert len(samples) / RATE == pytest.approx(end_s - (start_s or 0), abs=0.13)
+
+
+@pytest.mark.parametrize(
+    ("options", "codec"),
+    [("-af aselect='not(between(t,0.9,1.5))' -c:a aac", "aac"), ("-ar 8000 -c:a alac", "flac")],
+    ids=["within a gap", "lossless"],
+)
+def test_a_trim_loses_no_quality_of_the_audio_in_mp4(tmp_path, options, codec):
+    ffmpeg(tmp_path, f"{VIDEO} {noise(0)} -pix_fmt yuv420p {options} in.mp4")
+    result = copy(tmp_path / "in.mp4", tmp_path / "out.mp4", FAST, start_s=Fraction(11, 10), strict=True)
+    assert result.verification.ok and list_codecs(result.target) == [codec]
