@@ -39,6 +39,7 @@ def test_the_default_model_upscales_a_video(tmp_path):
     assert (tmp_path / "out.mp4").is_file()
 
 
+@pytest.mark.slow
 def test_stable_diffusion_is_imported_and_upscales_a_video(tmp_path, tiny_base, tiny_weights):
     write_video(tmp_path / "in.mkv", [0, 512], size=(16, 16))
     run_python(COMMAND, "models", "import", "--base", tiny_base, "--weights", tiny_weights, "-o", "tiny")
@@ -51,6 +52,7 @@ def test_upscale_image_takes_an_array():
     assert run_python(program).strip() == "(32, 32, 3)"
 
 
+@pytest.mark.slow
 def test_finetune_on_images_writes_a_model(tmp_path):
     (tmp_path / "high").mkdir()
     for number in range(3):

@@ -103,6 +103,7 @@ def test_a_queue_that_0_9_0_left_half_done_goes_on_from_another_folder(chromium,
     assert not (home / "Videos/Restored").exists()
 
 
+@pytest.mark.slow
 def test_the_icon_finds_the_queue_settings_and_both_kept_results_of_a_start_elsewhere(chromium, home, tmp_path):
     family = home / "Videos/Family"
     Image.fromarray(sample_image(0)).save(family / "print.jpg")

@@ -120,7 +120,8 @@ def read_picture(path):
     return np.asarray(Image.open(path)).tobytes() if path.suffix == ".png" else packets(path, "video")
 
 
-@pytest.mark.parametrize("count", [3, pytest.param(30, marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize("count", [3, 30])
 def test_drawn_combinations_give_one_result_also_after_saving_and_a_restart(chromium, sources, tmp_path, count):
     draw = random.Random(5)
     cases = []
@@ -188,7 +189,8 @@ def restore_as_shown(page, tmp_path, answer=None):
     return latest["result_name"]
 
 
-@pytest.mark.parametrize("count", [4, pytest.param(16, marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize("count", [4, 16])
 def test_after_an_earlier_result_the_job_is_still_the_shown_plan(chromium, sources, tmp_path, count):
     draw = random.Random(7)
     undoings = [None, "Reset", "Remove"]
