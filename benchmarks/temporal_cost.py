@@ -2,7 +2,7 @@
 
 speed: CPU seconds a frame and peak memory at 1080p, over the same chain with `--temporal off`. The model only resizes.
 models: each model with its blend and with the filter, in turns, on the middle of some clips. Flicker and detail are
-those of `benchmarks.support.recordings`. --save keeps the frames for `benchmarks.temporal_sheets`.
+those of `benchmarks.support.recordings`.
 """
 
 import argparse
@@ -15,7 +15,6 @@ from collections import deque
 from pathlib import Path
 
 import cv2
-import numpy as np
 
 from benchmarks.community_flicker import centre
 from benchmarks.support.low_quality import good_frames
@@ -75,7 +74,7 @@ def run_model(model: Upscaler, sources: Frames, temporal: str = "pixel") -> tupl
     return frames, time.process_time() - began
 
 
-def compare_model(data: Path, name: str, save: Path | None) -> None:
+def compare_model(data: Path, name: str) -> None:
     blended = load_upscaler(name, UpscaleOptions(2 if Path(name).name.startswith("2x") else 4))
     filtered = copy.copy(blended)
     filtered.generative = True
@@ -86,10 +85,6 @@ def compare_model(data: Path, name: str, save: Path | None) -> None:
         runs = {"blend": run_model(blended, sources), "filter": run_model(filtered, sources)}
         for mode, (frames, seconds) in runs.items():
             rows[mode].append(recording.score(frames) | {"time": seconds / runs["blend"][1]})
-            if save:
-                for folder, saved in {mode: frames, "source": recording.bicubic}.items():
-                    (save / Path(name).stem / folder).mkdir(parents=True, exist_ok=True)
-                    np.save(save / Path(name).stem / folder / recording.name, saved)
     for mode, each in rows.items():
         print(json.dumps({"model": Path(name).stem} | summarize(mode, each)), flush=True)
 
@@ -104,14 +99,13 @@ def main() -> None:
     speed.add_argument("--pix-fmt", choices=("yuv420p", "bgr0"), default="yuv420p", help="of the source")
     models = commands.add_parser("models")
     models.add_argument("names", nargs="+")
-    models.add_argument("--save", type=Path)
     arguments = parser.parse_args()
     if arguments.command == "speed":
         print(json.dumps(measure_speed(arguments.data, arguments.scale, arguments.frames, arguments.pix_fmt)))
         return
     with peers_installed(arguments.data):
         for name in arguments.names:
-            compare_model(arguments.data, name, arguments.save)
+            compare_model(arguments.data, name)
 
 
 if __name__ == "__main__":

@@ -1,8 +1,8 @@
 """Measure the temporal filter on recordings of generative upscalers; support/recordings.py defines the figures.
 
 recorded: the default and `--detail-every auto`. latent: crops through the real VAE, with and without the feature blend.
-Both print a JSON line for each clip and mode, then the mean and the median. --save keeps the frames for
-`benchmarks.temporal_sheets`. To measure a release, copy this file and support/ into its checkout.
+Both print a JSON line for each clip and mode, then the mean and the median.
+To measure a release, copy this file and support/ into its checkout.
 """
 
 import argparse
@@ -61,7 +61,6 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("set", choices=("recorded", "latent"))
     parser.add_argument("recordings", type=Path, nargs="+", help="folders with input.mp4, model.mp4 and maybe gt.mp4")
-    parser.add_argument("--save", type=Path, help="folder for MODE/CLIP.npy")
     arguments = parser.parse_args()
     run = run_recorded if arguments.set == "recorded" else run_latent
     rows: dict[str, list[dict[str, float]]] = {}
@@ -70,10 +69,6 @@ def main() -> None:
         rows.setdefault(mode, []).append(row)
         rounded = {name: round(value, 3) for name, value in row.items()}
         print(json.dumps({"clip": recording.name, "mode": mode, **rounded}), flush=True)
-        if arguments.save:
-            for name, saved in {mode: frames, "model": recording.results, "source": recording.bicubic}.items():
-                (arguments.save / name).mkdir(parents=True, exist_ok=True)
-                np.save(arguments.save / name / recording.name, saved)
     for mode, each in rows.items():
         print(json.dumps(summarize(mode, each) | stamp("recordings")))
 

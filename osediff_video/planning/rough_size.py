@@ -1,7 +1,7 @@
 """Estimate the size of a result roughly, without running the chain. Its time is in `workflow/batch/rough_time.py`.
 
 Videos and images are estimated from constants. Lossless frames differ tenfold by content, so an image sequence
-is estimated by compressing a few resized source frames; `benchmarks.frame_space` compares that with real jobs.
+is estimated by compressing a few resized source frames.
 """
 
 import io

@@ -1,7 +1,7 @@
 """Tell a working upscaler from a broken one, by comparing its result with the original.
 
 This does not rank models: a generative model is far from the original in PSNR, and must pass.
-`benchmarks/model_check.py` shows the margins of the limits.
+The limits were chosen with `benchmarks.model_check`, which shows their margins.
 """
 
 from collections.abc import Mapping
