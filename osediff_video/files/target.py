@@ -165,14 +165,14 @@ def check_replaceable(target: Path, overwrite: bool, names: str | None = None, k
         raise OutputError(f"{target}: is a link, which is never written through; name the file itself")
     if not target.exists() or (target.is_dir() and not list_content(target)):
         return
-    if not overwrite:
-        raise TargetExistsError(f"{target}: already exists")
     if target.is_dir() and (foreign := min(list_content(target) - list_ours(target, names, kept), default=None)):
         ours = "frames with the source's names" if kept else names or "frame_NNNNNNNN.png"
         raise OutputError(
-            f"{target}: holds {foreign.name}, which this program did not write; --overwrite replaces only folders of "
-            f"{ours}; choose another output"
+            f"{target}: holds {foreign.name}, and even --overwrite replaces only folders of {ours}; "
+            "choose another output"
         )
+    if not overwrite:  # last, since this error advises --overwrite
+        raise TargetExistsError(f"{target}: already exists")
 
 
 def check_not_in_use(target: Path) -> None:

@@ -10,7 +10,7 @@ from click.testing import CliRunner
 from cli.main import cli
 from image_core.errors import ImageError, MediaError, OutputError
 from osediff_video.files.placing import put_in_place
-from osediff_video.files.target import check_image_target, check_target
+from osediff_video.files.target import TargetExistsError, check_image_target, check_target
 from osediff_video.images import restore
 from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.images.restore import check_size_fits
@@ -63,6 +63,19 @@ def test_a_folder_with_foreign_files_is_refused_also_with_overwrite(frames, tmp_
     assert (target / "thesis.doc").read_text() == "years of work"
 
 
+def test_overwrite_is_advised_only_for_a_folder_that_it_replaces(frames, tmp_path):
+    target = tmp_path / "result"
+    target.mkdir()
+    (target / "f_0001.png").write_text("a frame")
+    for overwrite in (False, True):
+        with pytest.raises(OutputError, match=r"f_0001\.png") as refusal:
+            check_target(frames, target, overwrite)
+        assert not isinstance(refusal.value, TargetExistsError)
+    with pytest.raises(TargetExistsError):
+        check_target(frames, target / "f_%04d.png", overwrite=False)
+    check_target(frames, target / "f_%04d.png", overwrite=True)
+
+
 @pytest.mark.integration
 def test_a_folder_of_our_frames_is_replaced_only_when_asked(frames, tmp_path):
     target = tmp_path / "result"
@@ -88,7 +101,7 @@ def test_what_appears_meanwhile_is_not_replaced(tmp_path, frames):
                 target.mkdir(exist_ok=True)
                 (target / "important.txt").write_text("theirs")
 
-        with pytest.raises(OutputError, match=r"already exists|appeared|did not write"):
+        with pytest.raises(OutputError, match=r"already exists|appeared|important\.txt"):
             upscale_video(origin, target, PlainResize(1.0), Encoding(preset="ultrafast"), OFF, progress=appear)
         assert (target if target.suffix else target / "important.txt").read_text() == "theirs"
 
