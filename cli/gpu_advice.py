@@ -11,6 +11,7 @@ from image_core.engines.vulkan.gpus import SOFTWARE, find_driver_failure, find_g
 from image_core.upscalers.choice import choose_model
 
 TORCH_INDEX = "https://download.pytorch.org/whl"
+TORCH_BUILDS = {"CUDA": "cu132", "ROCm": "rocm10.1"}
 TORCH = "torch>=2.16"  # without the bound, an outdated index silently gives an older release
 
 
@@ -79,9 +80,5 @@ def card_advice(drivers: Sequence[str], build: str | None, system: str) -> str:
 
 def replace_torch(build: str) -> str:
     """Return the command for this environment. Unless forced, pip and uv keep the installed build."""
-    if build == "CUDA":
-        return pip_install("--force-reinstall", TORCH, "torchvision", f"--index-url={TORCH_INDEX}/cu132")
-    # there is no torchvision for this ROCm, and we run none of its GPU operators
-    torch = pip_install("--force-reinstall", TORCH, f"--index-url={TORCH_INDEX}/rocm10.1")
-    torchvision = pip_install("--force-reinstall", "--no-deps", "torchvision", f"--index-url={TORCH_INDEX}/cpu")
-    return f"{torch} && {torchvision}"
+    index = f"{TORCH_INDEX}/{TORCH_BUILDS[build]}"
+    return pip_install("--force-reinstall", TORCH, "torchvision", f"--index-url={index}")

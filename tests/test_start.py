@@ -182,9 +182,9 @@ def test_doctor_and_the_manual_install_a_torch_that_the_package_accepts(driver):
     (required,) = (one.partition(",")[0] for one in dependencies if one.startswith("torch>"))
     manual = (root / "docs" / "install.md").read_text()
     advice = card_advice([driver], None, "linux")
-    indexes = re.findall(r"--index-url=(\S+)", advice)
+    ((server, build),) = re.findall(r'"torchvision" --index-url=(\S+)/(\S+)', advice)
     assert f'"{required}"' in advice and f"'{required}'" in manual
-    assert indexes and all(f"--index-url {index}\n" in manual for index in indexes)
+    assert f"--index-url {server}/" in manual and f"`{build}`" in manual
 
 
 def test_doctor_names_uv_where_there_is_no_pip(monkeypatch):
