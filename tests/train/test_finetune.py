@@ -272,6 +272,14 @@ def test_only_a_consistent_gain_that_matters_has_helped(gains, ssim_gain, outcom
     assert comparison.helped is (outcome == "helped")
 
 
+def test_the_table_shows_no_medians_that_seem_to_contradict_the_verdict():
+    start = {"psnr": [20.0, 28.0, 36.0], "ssim": [0.8] * 3}
+    tuned = {"psnr": [19.0, 29.0, 33.0], "ssim": [0.8] * 3}  # a higher median, although most samples are worse
+    comparison = Comparison("lite", [], {"bicubic": start, "starting model": start, "fine-tuned": tuned}, [])
+    assert "median -1.00" in comparison.verdict
+    assert comparison.format_table()[-1].split() == ["fine-tuned", "27.00", "0.800"]
+
+
 def test_a_gain_that_stays_below_bicubic_has_not_helped():
     def judge(bicubic_db):
         rows = {"bicubic": (bicubic_db, 0.5), "starting model": (20.75, 0.3551), "fine-tuned": (22.12, 0.3554)}

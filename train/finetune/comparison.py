@@ -84,7 +84,8 @@ class Comparison:
     def verdict(self) -> str:
         gains = self.gains_db
         better = f"better on {sum(gain > 0 for gain in gains)} of {len(gains)}"
-        figures = [f"PSNR {np.median(gains):+.2f} dB in the median, {np.mean(gains):+.2f} in the mean, {better}"]
+        change = f"change in PSNR per sample: mean {np.mean(gains):+.2f} dB, median {np.median(gains):+.2f} dB"
+        figures = [change, better]
         if len(gains) < LEAST_SAMPLES:
             figures.append(f"it takes {LEAST_SAMPLES} held-out samples to tell")
         if self.measure_change("ssim") < 0 < np.mean(gains):
@@ -98,15 +99,16 @@ class Comparison:
         return float(np.mean(self.scores[TUNED][metric]) - np.mean(self.scores[baseline][metric]))
 
     def format_table(self) -> list[str]:
-        lines = [f"{'held out, mean (median)':<24}" + "".join(f"{name.upper():>18}" for name in self.scores[TUNED])]
+        """Return the mean scores. The difference of two medians would not be the verdict's median change."""
+        lines = [f"{'held out, mean':<24}" + "".join(f"{name.upper():>10}" for name in self.scores[TUNED])]
         for model, scores in self.scores.items():
             cells = [format_cell(values, 2 if name == "psnr" else 3) for name, values in scores.items()]
-            lines.append(f"{model:<24}" + "".join(f"{cell:>18}" for cell in cells))
+            lines.append(f"{model:<24}" + "".join(f"{cell:>10}" for cell in cells))
         return lines
 
 
 def format_cell(values: list[float], digits: int) -> str:
-    return f"{np.mean(values):.{digits}f} ({np.median(values):.{digits}f})"
+    return f"{np.mean(values):.{digits}f}"
 
 
 def compare_models(
