@@ -14,8 +14,8 @@ from cli.jobs.batch_output import ImagePrinter, PlanPrinter
 from cli.jobs.image_sources import expand, names_several
 from cli.jobs.sources import told_apart, without_results
 from cli.jobs.typed import names_folder
-from cli.model_options import image_options, model_options, size_options
-from cli.presets import preset_settings
+from cli.model_options import image_options, model_options
+from cli.presets import preset_option, preset_settings
 from cli.printing import say
 from cli.video_options import dry_run_option, on_done_option, overwrite_option, threads_option, verbose_option
 from image_core.errors import OutputError
@@ -52,7 +52,9 @@ from osediff_video.workflow.batch.task import Task
 @flag("record")
 @flag("strict")
 @on_done_option
-@size_options
+@preset_option
+@flag("scale", unset="the model's, 4 for auto")
+@flag("size")
 @flag("rotate")
 @flag("crop")
 @model_options
