@@ -1,5 +1,7 @@
-"""List the stages that a video passes through. The same options give the same list on every device.
+"""List the stages that a video passes through.
 
+The list depends on the device only through defaults: on a large CUDA or ROCm GPU, `--temporal auto` can choose the
+latent blend (see `planning/method.py`), and `--model auto` can choose another model.
 Decoded frames, marked by `Analysis` with scene changes and damage, pass through them to the encoder as planes.
 A model's "first stage" is its compact network. docs/architecture.md says what each stage does.
 """
