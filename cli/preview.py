@@ -66,7 +66,7 @@ def preview(
     origin = split_pattern(source)[0].resolve()
     target = in_folder(output, origin.with_name(f"{origin.stem}_preview.mp4"))
     options = video_options(values)
-    if is_video_folder(source, options):
+    if is_video_folder(source, output):
         source, *others = sources_below(source, target)
         if others:
             say(f"note: previewing {source}, the first of {len(others) + 1} videos; name another to see that one")

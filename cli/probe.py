@@ -101,7 +101,7 @@ def probe(source: Path, output: Path | None, estimate: bool, as_json: bool, **va
     is_new_folder = output is not None and names_folder(output) and not output.exists() and source.is_file()
     if is_photo(source) and is_single_image(source):
         probe_image(replace(task, is_image=True, creates_folder=is_new_folder), output, settings)
-    elif is_video_folder(source, task.video):
+    elif is_video_folder(source, output):
         pairs = jobs((source,), output, label, task.video)
         tasks = [replace(task, source=video, target=target, creates_folder=True) for video, target in pairs]
         probe_videos([fit_named_task(one, output) for one in tasks], settings)

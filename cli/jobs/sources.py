@@ -48,7 +48,7 @@ def jobs(
     container: such as "mp4", for the results that the output does not name.
     """
     sources = without_litter([path for name in named for path in expanded(name)])
-    trees = {path for path in sources if path.is_dir() and not holds_images(path, output)}
+    trees = {path for path in sources if is_video_folder(path, output)}
     several = len(sources) > 1 or bool(trees)
     if several and output is not None and is_pattern(output):
         raise click.UsageError(f"several sources need a folder as output, got the pattern {output}")
@@ -180,25 +180,9 @@ def holds_images(folder: Path, output: Path | None = None) -> bool:
     return all(video.resolve() == output.resolve() or is_made_of(video, folder) for video in videos)
 
 
-def is_video_folder(source: Path, options: VideoOptions) -> bool:
-    """Return whether `probe` and `preview` take the videos below a folder.
-
-    A readable image sequence beside the videos has priority, with a note, as in earlier releases.
-    """
-    if not source.is_dir() or holds_images(source):
-        return False
-
-    from osediff_video.api.folders import holds_clips
-    from osediff_video.sources.open import open_source
-
-    if holds_clips(source):
-        return True
-    try:
-        open_source(source, options)
-    except MediaError:
-        return True
-    say(f"note: {source}: its images are read as a sequence; upscale takes its videos instead, so name one of those")
-    return False
+def is_video_folder(source: Path, output: Path | None) -> bool:
+    """Return whether a source stands for the videos and sequences below it. output: as in `holds_images`."""
+    return source.is_dir() and not holds_images(source, output)
 
 
 def sources_below(folder: Path, root: Path) -> list[Path]:

@@ -97,11 +97,12 @@ def test_preview_takes_the_first_video_of_a_folder(here, tapes):
     assert (here / "tapes_preview.mp4").is_file()
 
 
-def test_frames_beside_a_video_are_still_a_sequence(tapes):
+def test_probe_reads_frames_beside_a_video_as_upscale_does(tapes):
     for number in range(3):
         shutil.copy("in.png", tapes / f"{number}.png")
     output = run("probe", tapes, "--model", "none")
-    assert output.startswith("note: ") and "24x16 -> 48x32" in output
+    assert "a.mkv" in output and "left out" in output and "24x16 -> 48x32" not in output
+    assert "24x16 -> 48x32" in run("probe", tapes, "--model", "none", "-o", tapes / "a.mkv")
 
 
 def test_a_cover_image_does_not_make_a_folder_of_videos_a_sequence(tapes):
