@@ -97,11 +97,6 @@ class OneStepUpscaler(Upscaler):
     def generator(self) -> "Generator":
         return cast("TorchGenerator", self.with_torch_network().network).generator
 
-    @generator.setter
-    def generator(self, generator: "Generator") -> None:
-        self.network = copy.copy(self.with_torch_network().network)
-        self.text, self.load_for_torch, vars(self.network)["generator"] = self.embedding, None, generator
-
     @property
     def embedding(self) -> "Tensor":
         return cast("Tensor", self.with_torch_network().text)

@@ -73,7 +73,7 @@ class RestoredUpscaler(Upscaler):
         """Return the result of a request with a start, from the detail model's."""
         return drawn
 
-    generator = property(lambda self: self.model.generator, lambda self, new: setattr(self.model, "generator", new))
+    generator = property(lambda self: self.model.generator)
     embedding = property(lambda self: self.model.embedding)
 
     def with_options(self, options: UpscaleOptions) -> Upscaler:

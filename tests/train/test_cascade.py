@@ -96,7 +96,9 @@ def test_a_job_computes_what_was_trained(small, trained, tmp_path, monkeypatch):
     clip, make_request = write_clip(tmp_path / "in.mkv", images, "bgr0"), Detail.make_request
     monkeypatch.setattr(Detail, "make_request", lambda *given: seen.append(given[1]) or make_request(*given))
     chain = pipeline(clip, trained, temporal="latent", guard=False)
-    chain.upscaler.generator = generator = load_generator(model.spec.bundle)
+    generator = load_generator(model.spec.bundle)
+    chain.upscaler.model = chain.upscaler.model.with_torch_network()
+    chain.upscaler.model.network.generator = generator
     generator.autoencoder.from_latent.weight.data *= 100  # two steps have left the latent almost without effect
     chain.upscaler.blend = BlendProfile(limit=0)  # the pixel blend follows what is trained
     monkeypatch.setattr("image_core.upscalers.cascade.SHARP_SHARE", 1.0)  # and so does this mix

@@ -120,8 +120,9 @@ def test_results_do_not_depend_on_the_order_of_files(generator, monkeypatch):
 )
 @pytest.mark.sample(3)
 def test_a_shortage_on_any_device_steps_down(generator, error):
-    model, output = upscaler(generator, batch=4), []
-    model.generator, model.report = Greedy(generator, 300 * 300, error), output.append
+    output = []
+    model = upscaler(Greedy(generator, 300 * 300, error), batch=4)
+    model.report = output.append
     results = model(sample_images(5, 100, 120))
     assert len(results) == 5 and len(output) == 3 and "out of memory" in output[0]
 
@@ -136,15 +137,15 @@ def test_a_real_shortage_of_the_cpu_is_known():
 
 
 def test_other_errors_are_no_shortage(generator):
-    model = upscaler(generator)
-    model.generator = Greedy(generator, 0, RuntimeError("shapes do not fit"))
+    model = upscaler(Greedy(generator, 0, RuntimeError("shapes do not fit")))
     with pytest.raises(RuntimeError, match="shapes do not fit"):
         model(sample_images(1, 16, 16))
 
 
 def test_threads_share_one_model_one_at_a_time(generator):
     """Two threads meet one shortage: the ladder is gone down once, and nobody works beside anybody."""
-    model, busy, output = upscaler(generator, batch=4), [], []
+    busy = []
+    output = []
 
     class Watched(Greedy):
         def encode(self, image):
@@ -154,7 +155,8 @@ def test_threads_share_one_model_one_at_a_time(generator):
             busy.clear()
             return result
 
-    model.generator, model.report = Watched(generator, 2 * 400 * 480), output.append
+    model = upscaler(Watched(generator, 2 * 400 * 480), batch=4)
+    model.report = output.append
     expected = upscaler(generator, batch=2)(sample_images(4, 100, 120))
     results = {}
 

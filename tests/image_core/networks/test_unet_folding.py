@@ -147,7 +147,7 @@ def test_a_loaded_model_gives_the_images_of_the_plain_one(tiny_bundle, options, 
     assert convolved == (upscaler.kernel != "none") == (by == "kernel")
     assert any(isinstance(layer, PackedLinear) for layer in upscaler.generator.unet.modules())
     folded = upscaler([image])[0].astype(int)
-    upscaler.generator = load_generator(tiny_bundle, lora_scale=options.get("lora_scale", 1.0))
+    upscaler.network.generator = load_generator(tiny_bundle, lora_scale=options.get("lora_scale", 1.0))
     assert abs(folded - upscaler([image])[0]).max() <= 1
 
 

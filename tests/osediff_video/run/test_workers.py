@@ -159,8 +159,8 @@ def test_a_shortage_among_workers_steps_down(threads):
     frames, output, results = sample_images(3, 96, 128), [], []
     for count in (1, 2):
         threads(count)
-        model = upscaler(random_generator(), scale=4)
-        model.generator, model.report = Greedy(model.generator, 300 * 300, MemoryError("no memory")), output.append
+        model = upscaler(Greedy(random_generator(), 300 * 300, MemoryError("no memory")), scale=4)
+        model.report = output.append
         results.append(list(upscale_frames(frames, model=model, video=VideoOptions(temporal="off"))))
     assert all(np.array_equal(*pair) for pair in zip(*results, strict=True))
     assert any("out of memory" in sentence for sentence in output)
