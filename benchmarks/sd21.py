@@ -3,7 +3,7 @@
 python -m benchmarks.sd21 DATA WORK tiles|precision|memory|tensors|sky ...
 
 tiles: tone against the whole image, for strips, for tiles, and for tiles whose latents are blended before decoding.
-precision: float16 and bfloat16 against float32. memory: peak and time of a process, beside the printed estimate.
+precision: float16 and bfloat16 against float32. memory: peak and time of a process.
 tensors: bytes of the tensors at 1080p with the full-size UNet, counted without computing. sky: writes a 1080p image.
 Prints JSON lines; errors are in 8-bit code values. DATA holds val/kodak24 and train. Run with OMP_NUM_THREADS=1.
 """
@@ -26,11 +26,9 @@ from torch.utils._python_dispatch import TorchDispatchMode
 from benchmarks.tiny_decoder import random_vae, resident
 from image_core.bundle import read_bundle
 from image_core.device.memory import Workload
-from image_core.device.runtime_estimate import UNET_GMAC, cpu_minutes_per_megapixel, layer_gmac_per_second
 from image_core.device.strips import Strips
 from image_core.engines.stable_diffusion import split_into_strips
 from image_core.generator import KLAutoencoder
-from image_core.kernel.replace_layers import use_kernel
 from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.interface import Batch, Request
 from image_core.upscalers.load import load_bundle
@@ -110,14 +108,11 @@ def precision(data: Path, work: Path) -> None:
 
 def one_process(data: Path, work: Path, engine: str) -> None:
     model, image = round_trip(work, engine), photo(data / "val/kodak24/kodim21.png", 384, 256)
-    with patch("time.perf_counter", time.process_time):  # the clock of the measurement below
-        minutes = cpu_minutes_per_megapixel("float32", "float32", False, use_kernel if engine == "kernel" else None)
-        estimate = 60 * minutes - UNET_GMAC / layer_gmac_per_second("float32", None)
     before, pixels = resident("VmRSS"), image[..., 0].size
     seconds = computed(model, image, Workload(1, None))[1]
     peak = resident("VmHWM")
     show(engine=engine, peak_gb=peak / 1e9, bytes_per_pixel=(peak - before) // pixels)
-    show(engine=engine, cpu_s_per_megapixel=seconds / pixels * 1e6, estimate_without_unet=estimate)
+    show(engine=engine, cpu_s_per_megapixel=seconds / pixels * 1e6)
 
 
 def memory(data: Path, work: Path) -> None:

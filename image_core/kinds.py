@@ -21,7 +21,6 @@ class Kind:
     precision: the default of its bundles. is_folder: False for a single file without a `bundle.json`.
     guarded: the fidelity guard is on by default.
     has_fidelity: it weighs its restoration apart from its detail, by `--fidelity`.
-    relative_cost: of a large model, its time as a share of the published OSEDiff's.
     reads_clips: its upscaler is a `ClipUpscaler`.
     prefers_bf16: its makers run it in bf16, and so does `--precision auto` where that is native; not its autoencoder.
     max_strength: the highest `--strength`, from 1 to 2; None is 2 with `has_fidelity`, else 1.
@@ -39,7 +38,6 @@ class Kind:
     is_folder: bool = True
     guarded: bool = False
     has_fidelity: bool = False
-    relative_cost: float = 1.0
     reads_clips: bool = False
     max_strength: float | None = None
     prefers_bf16: bool = False
@@ -77,9 +75,9 @@ KINDS = {
     PULLED: Kind("image_core.upscalers.community", "none", ("model",)),
     ONNX: Kind("image_core.upscalers.community", "none", (), precision="fp32", is_folder=False),
     DUAL_LORA: Kind(ONE_STEP, "kl", GENERATOR, is_diffusion=True, is_large=True, has_fidelity=True),
-    DISTILLED: Kind("image_core.upscalers.adcsr", "none", ("model",), is_large=True, relative_cost=0.26),
+    DISTILLED: Kind("image_core.upscalers.adcsr", "none", ("model",), is_large=True),
     SEEDVR2: Kind(
-        "image_core.upscalers.seedvr2", "causal", ("transformer", "autoencoder"), is_large=True, relative_cost=2.8,
+        "image_core.upscalers.seedvr2", "causal", ("transformer", "autoencoder"), is_large=True,
         reads_clips=True, prefers_bf16=True,
     ),
 }  # fmt: skip

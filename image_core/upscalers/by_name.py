@@ -180,25 +180,15 @@ def load_choice(choice: Choice, options: UpscaleOptions, report: Callable[[str],
     """Return the model, and the line that says where it runs."""
     bundle = choice.bundle
     dtype, other = choice.dtypes
-    minutes = 0.0
     if bundle.kind.is_large and choice.device == "cpu":
-        from image_core.device.runtime_estimate import cpu_minutes_per_megapixel
-        from image_core.kernel.replace_layers import use_kernel
-
-        is_tiny = bundle.chosen_tiny_decoder(options.tiny_decoder) is not None
-        minutes = cpu_minutes_per_megapixel(dtype, other, is_tiny, None if choice.engine == "torch" else use_kernel)
-        minutes *= bundle.kind.relative_cost
-        has_any_scale = bundle.kind.is_diffusion or bundle.kind.reads_clips
-        output = "the output" if has_any_scale else f"an output at x{bundle.config.scale:g}"
         report(
-            f"note: {bundle.config.name} wants a GPU, and none is used: about {minutes:.1f} minutes for each million "
-            f"pixels of {output}; --model lite is made for CPUs"
+            f"note: {bundle.config.name} wants a GPU, and none is used: a frame can take minutes; "
+            "--model lite is made for CPUs"
         )
     upscaler = load_bundle(
         bundle, options, device=choice.device, dtype=dtype, autoencoder_dtype=other, report=report,
         engine=choice.engine, gpu=choice.gpu, int16=choice.int16, half=choice.half,
     )  # fmt: skip
-    upscaler.minutes_per_megapixel = minutes
     if upscaler.provider:
         place = f"{upscaler.provider} through onnxruntime"
         return upscaler, f"model: {upscaler.name} on {place}. {bundle.config.description}"

@@ -72,8 +72,6 @@ class Traits:
     """The numbers that its bundle takes for controls at auto."""
     estimator: "DamageEstimator | None" = None
     """Finds the values of the controls that are at auto."""
-    minutes_per_megapixel = 0.0
-    """The estimated time of a large model on this CPU; 0 for other models and devices."""
     uses_torch = True
     has_user_code = True
     """Whether it runs code from outside this package, which may be edited between two jobs."""

@@ -143,20 +143,10 @@ def run_plan(
     size = plan.height, plan.width
     log_plan(plan.path, plan.source_format.size, plan.target, size, upscaler.name)
     log_notes(plan.path, plan.notes)
-    if isinstance(upscaler, ClipUpscaler):
-        report_clip_time(plan, upscaler)
     with staying_awake(upscaler.report), passing_errors(progress) as report:
         result = run_pipe(plan, upscaler, report) if plan.is_piped else run_segments(plan, upscaler, report, complete)
     log_notes(plan.path, (note for note in result.notes if note not in plan.notes))
     return replace(result, model=upscaler.name, height=result.height or plan.height, width=result.width or plan.width)
-
-
-def report_clip_time(plan: VideoPlan, model: Upscaler) -> None:
-    """Report the time of a job on a CPU, whose rate is unknown until the first clip is finished."""
-    megapixels = (plan.info.frame_count_estimate or 0) * math.prod(plan.upscaled_size) / 1e6
-    if minutes := model.minutes_per_megapixel * megapixels:
-        amount = f"{minutes / 60:.0f} hours" if minutes >= 120 else f"{math.ceil(minutes)} min"
-        model.report(f"note: this video takes about {amount} on this CPU")
 
 
 def is_long(plan: VideoPlan) -> bool:

@@ -1,9 +1,11 @@
 """Plan and make the result of one video or image sequence."""
 
+import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from image_core.reporting.activity import doing
 from image_core.upscalers.clips import ClipUpscaler
 from image_core.upscalers.interface import Upscaler
 from osediff_video.files.target import list_content
@@ -53,9 +55,7 @@ class VideoWork:
         model = resume.choose_job_model(plan, self._load(), earlier)
         if earlier and (result := find_finished(plan, earlier, build_manifest(plan, model))):
             return judge_result(replace(planned, model=model.name), result)
-        total = plan.output_frames(plan.info.frame_count_estimate) or 1
-        kept = 0 if self.task.restart or plan.is_piped else unfinished_frames(plan.target) or 0
-        seconds = self.models.estimator.estimate_video(plan, model) * max(0, 1 - kept / total)
+        seconds = self._estimate_seconds(plan, model)
         if isinstance(model, ClipUpscaler):
             notes = describe_clips(model, plan.upscaled_size, resume.predict_workload(plan, model), plan.options)
             planned = replace(planned, plan=replace(plan, notes=(*plan.notes, *notes)))
@@ -80,6 +80,8 @@ class VideoWork:
             nonlocal planned
             planned = replace(describe_plan(task, plan), model=model.name)
             self.listener.show_start(planned)
+            if isinstance(model, ClipUpscaler) and not model.is_on_gpu:
+                self._report_clip_time(plan, model)
 
         def report(state: Progress) -> None:
             progress(replace(state, planned_s=task.planned_s))
@@ -90,6 +92,22 @@ class VideoWork:
         checked = self.hours.checked(report) if self.hours else report
         result = run_video(task.order, load_model, progress=checked, planned=start, complete=complete)
         return judge_result(planned, result)
+
+    def _estimate_seconds(self, plan: VideoPlan, model: Upscaler) -> float:
+        """Return the time of the frames that no earlier run has finished."""
+        total = plan.output_frames(plan.info.frame_count_estimate) or 1
+        kept = 0 if self.task.restart or plan.is_piped else unfinished_frames(plan.target) or 0
+        return self.models.estimator.estimate_video(plan, model) * max(0, 1 - kept / total)
+
+    def _report_clip_time(self, plan: VideoPlan, model: ClipUpscaler) -> None:
+        """Report the time of a whole job on a CPU, whose rate is unknown until the first clip is finished."""
+        if plan.split or not plan.info.frame_count_estimate:
+            return
+        with doing("estimating the time"):
+            seconds = self.task.planned_s or self._estimate_seconds(plan, model)
+        minutes = seconds / 60
+        amount = f"{minutes / 60:.0f} hours" if minutes >= 120 else f"{math.ceil(minutes)} min"
+        model.report(f"note: this video takes about {amount} on this CPU")
 
     def _load(self) -> Upscaler:
         """Return the model with the precision and the engine that the task's unfinished work began with."""

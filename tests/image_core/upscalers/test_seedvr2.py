@@ -344,15 +344,13 @@ def test_a_job_records_the_length_of_its_clips_and_resumes_with_it(bundle, tmp_p
             raise KeyboardInterrupt
 
     def run(name, batch, **arguments):
-        model = load(bundle, options=UpscaleOptions(1, batch=batch), report=said.append)
+        model = load(bundle, options=UpscaleOptions(1, batch=batch))
         video = VideoOptions(cuts="off")
         return upscale(source, tmp_path / name, model=model, encoding=Encoding("ffv1"), video=video, **arguments)
 
-    said = []
     source = write_video(tmp_path / "in.mkv", [2133 * n for n in range(30)], size=(16, 16), rate=Fraction(6))
     with pytest.raises(KeyboardInterrupt):
         run("resumed.mkv", 16, progress=stop)
-    assert any("this video takes about" in line for line in said)
     assert '"batch": 17' in json.dumps(json.loads((job_folder(tmp_path / "resumed.mkv") / "manifest.json").read_text()))
     assert run("resumed.mkv", None).resumed == 24
     run("whole.mkv", 17)

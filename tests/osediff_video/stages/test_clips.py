@@ -212,3 +212,21 @@ def test_the_estimate_counts_the_overlap_and_moves_the_weights_once_a_clip(tmp_p
     estimator = Estimator(clock=lambda: model.copying_s + sum(pixels) / 1e6)
     assert estimator.estimate_video(plan, model) == pytest.approx(10 * (60 + 65), rel=0.05)
     assert estimator.estimate_image((500, 500), (1000, 1000), model) == pytest.approx(60 + 1, rel=0.01)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(("planned_s", "amount"), [(0, "1 min"), (5 * 3600, "5 hours")])
+def test_a_job_on_a_cpu_reports_its_time_before_the_first_clip(tmp_path, planned_s, amount):
+    def report(message):
+        if "this video takes" in message:
+            notes.append(message)
+            assert all(clip.size != (32, 32) for clip in model.clips)
+
+    notes = []
+    model = TonedClips()
+    model.report = report
+    source = write_video(tmp_path / "in.mkv", [512, 1024], size=(16, 16))
+    task = Task(source, tmp_path / "out.mkv", model=model, options=model.options, planned_s=planned_s)
+    assert Runner().run(task).state == "done"
+    [note] = notes
+    assert amount in note
