@@ -86,6 +86,7 @@ def test_commands_that_share_options_share_their_definition():
                 shared.setdefault(one.opts[-1], {})[context.info_name] = facts
     of_upscale = {name for name, where in shared.items() if "upscale" in where}
     own = {"--output", "--format", "--json", "--uncertainty", "--seed"}  # what they write or draw differs
+    own.add("--scale")  # only a video gets a smaller default where it would be too large to play
     for name in of_upscale - own:
         assert len(set(shared[name].values())) == 1, name
     job = {"--restart", "--overwrite", "--json", "--on-done", "--only-below", "--between", "--background", "--name"}
