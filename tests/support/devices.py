@@ -9,10 +9,7 @@ import numpy as np
 import pytest
 import torch
 
-from image_core.models.importers.osediff import import_official
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale
-from tests.support import community_models, tiny_models
-from tests.support.tiny_successors import write_adcsr, write_pisa_sr
 
 HAS_NO_GPU = not torch.cuda.is_available() and os.environ.get("OSEDIFF_REQUIRE_GPU") != "1"
 CUDA = pytest.param("cuda", marks=[pytest.mark.gpu, pytest.mark.skipif(HAS_NO_GPU, reason="no CUDA device")])
@@ -43,6 +40,11 @@ CHAINS = {
 
 def write_inputs(folder: Path) -> Path:
     """Write a noisy pan with a smooth sky, which is dithered, and the models."""
+    # diffusers takes seconds to import, and a process that only runs the chains may not need it
+    from image_core.models.importers.osediff import import_official
+    from tests.support import community_models, tiny_models
+    from tests.support.tiny_successors import write_adcsr, write_pisa_sr
+
     draw = np.random.default_rng(0)
     scene = cv2.resize(draw.integers(40, 215, (12, 22, 3), np.uint8), (2 * WIDTH + 48, 2 * HEIGHT), None, 0, 0, 2)
     scene[: HEIGHT // 2] = np.linspace(120, 140, scene.shape[1])[:, None]

@@ -51,6 +51,7 @@ class HostClock(threading.local):
 
     operations: ClassVar[collections.Counter[int]] = collections.Counter()
     dispatch_s: ClassVar[float] = 0.0
+    is_calibrated: ClassVar[bool] = False
     own = 0.0
 
     def now(self) -> float:
@@ -69,6 +70,7 @@ class HostClock(threading.local):
 
     def calibrate(self, calls: int = 20_000) -> None:
         """Measure what it takes to enter the simulation. Reading a shape costs a real tensor next to nothing."""
+        HostClock.is_calibrated = True
         tensor = torch.zeros(1, device="cuda")
         began = self.now()
         for _ in range(calls):
@@ -161,6 +163,8 @@ class Pretended(TorchFunctionMode):
         return place.type == self.kind
 
     def __torch_function__(self, func: Callable[..., Any], types: Any, args: Any = (), kwargs: Any = None) -> Any:
+        if not HOST_CLOCK.is_calibrated:  # reading the clock costs more than most operations
+            return self.route(func, args, dict(kwargs or {}))
         began = HOST_CLOCK.now()
         result = self.route(func, args, dict(kwargs or {}))
         if any(isinstance(tensor, OnDevice) for tensor in found((args, result))):
@@ -289,9 +293,10 @@ class Pretended(TorchFunctionMode):
         return wrapped(result) if goes else bare(result)
 
     def count(self, direction: str, elements: int, waits: bool = True) -> None:
-        CROSSED.append((direction, elements, asker()))
-        COUNTS[f"{direction} {asker()}"] += 1
-        COUNTS["wait " + asker()] += waits
+        line = asker()
+        CROSSED.append((direction, elements, line))
+        COUNTS[f"{direction} {line}"] += 1
+        COUNTS[f"wait {line}"] += waits
 
     def check(self, *dtypes: torch.dtype | None) -> None:
         if self.kind == "mps" and torch.float64 in dtypes:
