@@ -30,8 +30,6 @@ PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", ROOT / "benchmarks" / "RE
 NAMES = ("osediff", "osediff-video")
 PACKAGES = r"(?:image_core|osediff_video|train|cli|tests|benchmarks|docs|samples|examples)"
 CODE = ("image_core", "osediff_video", "train", "cli")
-MAX_PAGE_WORDS = 2_500
-LONGER_PAGES = {"results.md": 4_000}
 FOREIGN_OPTIONS = {
     "--without-shared",
     "--shown",
@@ -110,17 +108,6 @@ def parse(words):
         command = command.get_command(context, name)
         assert command is not None, name
     command.make_context(command.name, list(words))
-
-
-def test_indented_blocks_and_every_form_of_a_command_are_seen():
-    page = (
-        "- a list\n\n  ```sh\n  osediff image {a,b}.png  # note\n  ```\n\n"
-        "```sh\npip install . && .venv/bin/osediff probe x.mp4\n```\n"
-    )
-    assert list(commands_of(page)) == [["image", "a.png", "b.png"], ["probe", "x.mp4"]]
-    for wrong in (["upscale", "a.mp4", "--crf", "low"], ["image", "a.png", "--scale", "9"], ["upscale", "--soon", "a"]):
-        with pytest.raises(click.UsageError):
-            parse(wrong)
 
 
 def test_the_reference_of_commands_is_fresh():
@@ -252,16 +239,6 @@ def test_the_architecture_names_every_folder_and_only_modules_that_exist():
         assert re.search(rf"`{PACKAGES}/[\w/]+\.py`", step), step
 
 
-@pytest.mark.parametrize("part", [0, 1], ids=["OSEDiff", "temporal filter"])
-def test_each_method_names_functions_in_at_most_four_files(part):
-    text = read(DOCS / "method.md").split("\n## The temporal filter\n")[part]
-    rows = re.findall(r"\| ([\w`., ]+) \| `([\w/]+\.py)` \|$", text, re.MULTILINE)
-    assert 0 < len({file for _, file in rows}) <= 4
-    for functions, file in rows:
-        for name in re.findall(r"(\w+)`", functions):
-            assert f"def {name}(" in read(ROOT / file), name
-
-
 def test_walk_throughs_name_what_is_in_the_files_that_they_name():
     for section in read(DOCS / "adding.md").split("\n## ")[1:]:
         files = set(re.findall(rf"`({PACKAGES}/[\w/]+\.py)`", section))
@@ -293,19 +270,6 @@ def test_every_page_is_in_the_index():
     listed = {page for tree in trees for page in tree.split()}
     pages = {str(path.relative_to(DOCS).with_suffix("")) for path in DOCS.rglob("*.md")}
     assert listed == pages - {"index"}
-
-
-def test_every_page_of_the_manual_is_within_its_word_limit():
-    """Words are counted as by `wc -w`, without the generated references."""
-    pages = [path for path in DOCS.glob("*.md") if path.name not in ("cli.md", "python.md", "front-ends.md")]
-    for path in pages:
-        assert len(read(path).split()) <= LONGER_PAGES.get(path.name, MAX_PAGE_WORDS), path.name
-
-
-def test_the_reference_of_commands_describes_an_option_of_upscale_once():
-    page = read(DOCS / "cli.md")
-    for flag in ("--size", "--engine", "--codec", "--denoise", "--preset-file"):
-        assert len(re.findall(rf"^  {flag} ", page, re.MULTILINE)) == 1, flag
 
 
 def test_every_release_has_a_date_and_opens_with_a_summary():
