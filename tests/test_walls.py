@@ -52,7 +52,17 @@ def imports(tree: ast.AST, but: tuple[str, ...] = ()) -> set[str]:
 
 @cache
 def parsed(path):
-    return ast.parse(path.read_text())
+    """Return only the imports and strings of a file: whole trees would slow every later garbage collection."""
+    nodes = ast.walk(ast.parse(path.read_text()))
+    return ast.Module([node for node in nodes if is_import(node) or is_dotted_string(node)])
+
+
+def is_import(node):
+    return isinstance(node, ast.Import | ast.ImportFrom)
+
+
+def is_dotted_string(node):
+    return isinstance(node, ast.Constant) and isinstance(node.value, str) and "." in node.value
 
 
 def sources(package: str) -> list[Path]:
@@ -77,7 +87,7 @@ def test_no_import_crosses_a_wall(package):
 def test_commands_import_heavy_libraries_inside_their_bodies():
     for path in COMMANDS:
         tree = parsed(path)
-        outside = [node for node in tree.body if isinstance(node, ast.Import | ast.ImportFrom)]
+        outside = [node for node in tree.body if is_import(node) and node.col_offset == 0]
         heavy = imports(ast.Module(outside, [])) & HEAVY
         heavy |= {line for line in map(ast.unparse, outside) if "web_ui" in line}
         assert not heavy, f"{path.name} imports {heavy} before it is run"
@@ -230,8 +240,7 @@ def list_imported(path):
 
 def reached_from(path):
     """Return our modules that a file imports, or names in a string for `import_module`."""
-    texts = [node.value for node in ast.walk(parsed(path)) if isinstance(node, ast.Constant)]
-    named = {text.partition(":")[0] for text in texts if isinstance(text, str) and "." in text}
+    named = {node.value.partition(":")[0] for node in parsed(path).body if is_dotted_string(node)}
     return list_imported(path) | (named & MODULES.keys())
 
 
