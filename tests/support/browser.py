@@ -1,19 +1,24 @@
 """A real server with the embedded model, and Chromium driven by Playwright to look at it."""
 
+import json
 import os
 import re
+import select
 import shutil
 import signal
 import subprocess
 import sys
-from contextlib import contextmanager
+import time
+from contextlib import closing, contextmanager
 from pathlib import Path
 
 import pytest
 
 from tests.support.media_files import write_video
 
-CHROMIUM = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
+NAMES = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
+"""The shell comes first: it builds no window with a toolbar for each test, which halves the cost of a page."""
+CHROMIUM = next(filter(None, map(shutil.which, NAMES)), None)
 ARGUMENTS = [
     "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
     "--disable-component-update", "--disable-sync", "--autoplay-policy=no-user-gesture-required",
@@ -21,6 +26,14 @@ ARGUMENTS = [
 ROOT = Path(__file__).parent.parent.parent
 MARKUP = "<img src=x onerror=alert(1)> ${1+1} {{value}}.mp4"
 SHORT_MS, LONG_MS = 30_000, 180_000
+WINDOW = {"width": 1366, "height": 768}
+PREPARE_PAGE = """
+// a model run after every change would multiply the time; the tests of the live preview turn it on
+if (location.host) localStorage.live ??= 'false';
+// the page would hear of a finished job up to a second later
+const later = setTimeout;
+window.setTimeout = (action, ms, ...rest) => later(action, action.name === 'poll' ? 250 : ms, ...rest);
+"""
 TOKENS = {}
 """Of each running web UI, by its address."""
 
@@ -32,8 +45,9 @@ def note_token(printed):
     return address
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="package")
 def chromium():
+    """Playwright runs an event loop in this thread, so `asyncio.run` fails there until the package is done."""
     pytest.importorskip("uvicorn", reason="needs the extra gui: pip install '.[gui]'")
     driver = pytest.importorskip("playwright.sync_api", reason="needs playwright: pip install playwright")
     if CHROMIUM is None:
@@ -54,18 +68,54 @@ def films(tmp_path_factory):
 
 
 @contextmanager
-def serving(films, home, slower_s=0.0, port=0):
-    """Run the page as a process of its own; give its address and the process."""
-    environment = os.environ | {"PYTHONPATH": str(ROOT), "XDG_STATE_HOME": str(home), "XDG_CACHE_HOME": str(home)}
-    environment["XDG_CONFIG_HOME"] = str(home)
-    words = [sys.executable, "-m", "tests.support.web_ui_server", films, home / "outside", slower_s, port]
-    with subprocess.Popen([*map(str, words)], env=environment, cwd=ROOT, stdout=subprocess.PIPE, text=True) as process:
+def running_server():
+    """Give a process in which `serving_in` runs one web UI after another."""
+    command = [sys.executable, "-m", "tests.support.web_ui_server"]
+    streams = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+    with subprocess.Popen(command, env=os.environ | {"PYTHONPATH": str(ROOT)}, cwd=ROOT, **streams) as process:
         try:
-            yield note_token(process.stdout.readline().strip()), process
+            yield process
         finally:
-            process.send_signal(signal.SIGINT)
+            process.stdin.close()
             assert process.wait(60) in (0, -signal.SIGKILL)
-            assert not (home / "outside").exists(), (home / "outside").read_text()
+
+
+@pytest.fixture(scope="package")
+def server():
+    """Its imports take as long as a test, so they are shared. Each web UI in it has its own queue and folders."""
+    pytest.importorskip("uvicorn", reason="needs the extra gui: pip install '.[gui]'")
+    with running_server() as process:
+        yield process
+
+
+@contextmanager
+def serving_in(server, films, home, port=0):
+    """Give the address of a new web UI in a running process."""
+    print(json.dumps([str(films), str(home), port]), file=server.stdin, flush=True)
+    try:
+        yield note_token(server.stdout.readline().strip())
+    finally:
+        server.send_signal(signal.SIGINT)
+        assert select.select([server.stdout], [], [], 60)[0], "the web UI does not stop"
+        assert server.stdout.readline() == "stopped\n" or server.wait() == -signal.SIGKILL
+        assert not (home / "outside").exists(), (home / "outside").read_text()
+
+
+@contextmanager
+def serving(films, home, port=0):
+    """Run a web UI in a new process, which has the test's environment; give its address and the process."""
+    with running_server() as process, serving_in(process, films, home, port) as address:
+        yield address, process
+
+
+@contextmanager
+def slow_jobs(films, from_frame=0):
+    """Leave time to pause, cancel or kill a job. Enter this before the job starts."""
+    (films / ".slow").write_text(str(from_frame))
+    try:
+        yield
+    finally:
+        (films / ".slow").unlink()
 
 
 def build_user_environment(home):
@@ -106,8 +156,8 @@ def running_gui(home, folder, *words):
 
 
 @pytest.fixture(scope="module")
-def served(films, tmp_path_factory):
-    with serving(films, tmp_path_factory.mktemp("home"), slower_s=0.05) as (address, _):
+def served(server, films, tmp_path_factory):
+    with serving_in(server, films, tmp_path_factory.mktemp("home")) as address:
         yield address
 
 
@@ -117,31 +167,65 @@ def is_failure(message):
 
 
 @contextmanager
-def looking(chromium, address, **settings):
-    """Open the page in a fresh browser; at the end nothing outside was asked, and no script has failed."""
-    context = chromium.new_context(viewport={"width": 1366, "height": 768}, **settings)
-    # a model run after every change would multiply the time; the tests of the live preview turn it on
-    context.add_init_script("if (location.host) localStorage.live ??= 'false'")
-    page = context.new_page()
-    page.set_default_timeout(SHORT_MS)
-    asked, failures = [], []
-    page.on("request", lambda request: asked.append(request.url))
-    page.on("pageerror", lambda error: failures.append(str(error)))
-    page.on("console", lambda message: failures.append(message.text) if is_failure(message) else None)
-    page.on("dialog", lambda dialog: dialog.accept() if dialog.type == "confirm" else failures.append(dialog.message))
-    page.goto(f"{address}/?token={TOKENS[address]}")
-    wait_until_ready(page)
-    yield page
+def opening_tab(chromium, **settings):
+    """Give an empty tab in a fresh browser."""
+    with closing(chromium.new_context(viewport=WINDOW, **settings)) as context:
+        context.add_init_script(PREPARE_PAGE)
+        page = context.new_page()
+        page.set_default_timeout(SHORT_MS)
+        yield page
+
+
+@contextmanager
+def visiting(page, address):
+    """Load the web UI in a tab; at the end nothing outside was asked, and no script has failed."""
+    asked = []
+    failures = []
+    listeners = {
+        "request": lambda request: asked.append(request.url),
+        "pageerror": lambda error: failures.append(str(error)),
+        "console": lambda message: failures.append(message.text) if is_failure(message) else None,
+        "dialog": lambda dialog: dialog.accept() if dialog.type == "confirm" else failures.append(dialog.message),
+    }
+    for event, listener in listeners.items():
+        page.on(event, listener)
+    try:
+        is_signed_in = page.url.startswith(f"{address}/")
+        page.goto(address if is_signed_in else f"{address}/?token={TOKENS[address]}")
+        wait_until_ready(page)
+        yield page
+    finally:
+        for event, listener in listeners.items():
+            page.remove_listener(event, listener)
     foreign = [url for url in asked if not url.startswith((address, "data:", "blob:"))]
     assert not foreign and not failures, (foreign, failures)
-    context.close()
+
+
+@contextmanager
+def looking(chromium, address, **settings):
+    """Open the web UI in a fresh browser."""
+    with opening_tab(chromium, **settings) as page, visiting(page, address):
+        yield page
+
+
+@pytest.fixture(scope="module")
+def tab(chromium):
+    """A tab that has compiled the scripts once loads them in half the time."""
+    with opening_tab(chromium) as page:
+        yield page
 
 
 @pytest.fixture
-def page(chromium, served):
-    with looking(chromium, served) as page:
-        yield page
-        page.request.post(f"{served}/api/remember", data={"settings": {}, "output": ""})  # the next test starts afresh
+def page(tab, served):
+    try:
+        with visiting(tab, served):
+            yield tab
+    finally:  # the next test starts afresh
+        tab.goto(f"{served}/static/access.js")  # no script runs here that would store something again
+        tab.evaluate("sessionStorage.clear(); localStorage.removeItem('live')")
+        tab.unroute_all()
+        tab.set_viewport_size(WINDOW)
+        tab.request.post(f"{served}/api/remember", data={"settings": {}, "output": ""})
 
 
 def wait_until_ready(page):
@@ -187,11 +271,15 @@ def command_has(page, words):
 
 
 def shown_in(box, words, timeout=SHORT_MS):
-    box.filter(has_text=words).wait_for(timeout=timeout)
+    found = box.filter(has_text=words)
+    deadline = time.monotonic() + timeout / 1000
+    while not found.is_visible():  # `wait_for` soon looks only twice a second
+        assert time.monotonic() < deadline, f"{words!r} is not shown in {box.all_inner_texts()}"
+        box.page.wait_for_timeout(60)
 
 
 def until(page, condition, timeout=SHORT_MS):
-    page.wait_for_function(f"() => {condition}", timeout=timeout)
+    page.wait_for_function(f"() => {condition}", timeout=timeout, polling=20)  # the default draws frames
 
 
 def open_source(page, name, size="x2"):

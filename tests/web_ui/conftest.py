@@ -1,1 +1,1 @@
-from tests.support.browser import chromium, films, page, served  # noqa: F401 - fixtures
+from tests.support.browser import chromium, films, page, served, server, tab  # noqa: F401 - fixtures

@@ -6,6 +6,7 @@ import itertools
 import os
 import socket
 import time
+from concurrent.futures import ThreadPoolExecutor
 from fractions import Fraction
 from pathlib import Path
 
@@ -194,6 +195,11 @@ async def chunks(*parts):
         yield part
 
 
+def upload(*arguments, **named):
+    with ThreadPoolExecutor(1) as pool:  # Playwright's event loop may be running in this thread
+        return pool.submit(asyncio.run, receive(*arguments, **named)).result()
+
+
 def test_of_a_broken_upload_nothing_is_left(tmp_path, monkeypatch):
     monkeypatch.setattr("cli.web_ui.uploads.LARGEST_BYTES", 4)
     for name, parts, error, words in (
@@ -205,21 +211,21 @@ def test_of_a_broken_upload_nothing_is_left(tmp_path, monkeypatch):
         ("Subs/../../a.srt", (b"ab",), OutputError, "without a folder"),
     ):
         with pytest.raises(error, match=words):
-            asyncio.run(receive(tmp_path, name, chunks(*parts)))
+            upload(tmp_path, name, chunks(*parts))
         assert not list(tmp_path.iterdir())
-    assert asyncio.run(receive(tmp_path, "a.mp4", chunks(b"ab", b"cd"))).read_bytes() == b"abcd"
+    assert upload(tmp_path, "a.mp4", chunks(b"ab", b"cd")).read_bytes() == b"abcd"
 
 
 def test_an_upload_replaces_no_source_and_stays_among_the_uploads(tmp_path):
     (uploads := tmp_path / "uploads").mkdir()
-    first = asyncio.run(receive(uploads, "a.mp4", chunks(b"first")))
-    asyncio.run(receive(uploads, "a.mp4", chunks(b"second"), beside=str(first)))
+    first = upload(uploads, "a.mp4", chunks(b"first"))
+    upload(uploads, "a.mp4", chunks(b"second"), beside=str(first))
     with pytest.raises(EOFError):
-        asyncio.run(receive(uploads, "a.srt", chunks(b"half", EOFError()), beside=str(first)))
+        upload(uploads, "a.srt", chunks(b"half", EOFError()), beside=str(first))
     assert [path.read_bytes() for path in first.parent.iterdir()] == [b"first"]
     for other in (tmp_path / "a.mp4", uploads / "../films/a.mp4", uploads / "a.mp4"):
         with pytest.raises(OutputError, match="opened by its path"):
-            asyncio.run(receive(uploads, "a.srt", chunks(b"text"), beside=str(other)))
+            upload(uploads, "a.srt", chunks(b"text"), beside=str(other))
 
 
 def test_the_queue_survives_a_full_disk(tmp_path, monkeypatch):

@@ -18,6 +18,7 @@ from tests.support.browser import (
     open_source,
     reload,
     shown_in,
+    slow_jobs,
     start,
     until,
 )
@@ -71,6 +72,7 @@ def test_a_preview_plays_in_sync_is_saved_as_shown_and_goes_stale(page, films):
 
 def test_the_wipe_zooms_and_pans_both_pictures_alike(page, films):
     Image.fromarray(sample_image(0, 96, 160)).save(films / "photo.png")
+    control(page, "Model").select_option("none")
     open_source(page, "photo.png", "x4")
     assert control(page, "Image type").is_visible() and not control(page, "Codec").is_visible()
     button(page, "Preview").click()
@@ -96,6 +98,7 @@ def test_the_sample_takes_two_clicks_and_everything_fits_the_screen(page, films)
     shown_in(page.locator("#summary"), "1920x1080")
     for name in ("denoise", "deblur", "dehalo", "deblock"):  # it has every kind of damage
         assert float(page.locator(f"[name={name}] + output").inner_text()) >= 0.2
+    control(page, "Model").select_option(label="Fast")
     control(page, "Resolution").select_option("x1")
     start(page, "sample_x1")
     shown_in(job(page, "sample_x1.mp4"), "640x360, H.264, ", LONG_MS)
@@ -114,12 +117,14 @@ def test_the_sample_takes_two_clicks_and_everything_fits_the_screen(page, films)
 
 
 def test_a_job_is_paused_survives_a_reload_and_its_result_plays_beside_the_source(page, films):
+    control(page, "Model").select_option("none")
     open_source(page, "clip.mp4")
-    start(page, "clip_x2")
     row = job(page, "clip_x2.mp4")
-    until(page, "/left.*frame 1[01]\\d.*output about/s.test(document.querySelector('#jobs').textContent)", LONG_MS)
-    button(page, "Pause clip_x2.mp4").click()
-    shown_in(row, "100 frames finished")
+    with slow_jobs(films, from_frame=101):
+        start(page, "clip_x2")
+        until(page, "/left.*frame 1[01]\\d.*output about/s.test(document.querySelector('#jobs').textContent)", LONG_MS)
+        button(page, "Pause clip_x2.mp4").click()
+        shown_in(row, "100 frames finished")
     reload(page)
     shown_in(row, "100 frames finished")
     shown_in(page.locator("#summary"), "128x72")  # the source and the settings are back
@@ -150,6 +155,7 @@ def test_several_dropped_files_are_queued_in_a_codec_that_the_browser_cannot_pla
         return transfer; }""",
         data,
     )
+    control(page, "Model").select_option("none")
     page.dispatch_event("#viewer", "drop", {"dataTransfer": dropped})
     control(page, "Resolution").select_option("x2")
     control(page, "Codec").select_option("ffv1")
@@ -165,6 +171,7 @@ def test_several_dropped_files_are_queued_in_a_codec_that_the_browser_cannot_pla
 
 
 def test_the_handles_stand_on_the_strip_and_a_trimmed_result_lines_up_with_its_source(page, films):
+    control(page, "Model").select_option("none")
     open_source(page, "clip.mp4", "x1")
     strip, selection = box(page, "#strip"), box(page, "#selection")
     middle = strip["y"] + strip["height"] / 2
@@ -182,11 +189,11 @@ def test_the_handles_stand_on_the_strip_and_a_trimmed_result_lines_up_with_its_s
 
 def test_a_job_is_cancelled_from_another_tab(page, chromium, served, films):
     open_source(page, "clip.mp4", "x3")
-    start(page, "clip_x3")
-    shown_in(job(page, "clip_x3.mp4"), "running")
-    start(page)
-    shown_in(page.locator("#start-error"), "clip_x3.mp4: is in the queue already")
-    with looking(chromium, served) as other:
+    with slow_jobs(films), looking(chromium, served) as other:
+        start(page, "clip_x3")
+        shown_in(job(page, "clip_x3.mp4"), "running")
+        start(page)
+        shown_in(page.locator("#start-error"), "clip_x3.mp4: is in the queue already")
         button(other, "Cancel clip_x3.mp4").click()
         job(other, "clip_x3.mp4").wait_for(state="detached")
     job(page, "clip_x3.mp4").wait_for(state="detached")

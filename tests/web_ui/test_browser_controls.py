@@ -18,6 +18,7 @@ from tests.support.browser import (
     reload,
     serving,
     shown_in,
+    slow_jobs,
     start,
     type_custom,
     unfold,
@@ -114,6 +115,7 @@ def test_a_control_that_does_not_apply_is_disabled_with_the_reason(page, films):
 
 def test_the_audio_button_is_disabled_for_a_silent_video(page, films):
     write_video(films / "sound.mp4", [512 * n for n in range(12)], size=(36, 64), sound_from=Fraction(0))
+    control(page, "Model").select_option("none")
     for name, silent in (("clip.mp4", "true"), ("sound.mp4", "false")):
         open_source(page, name)
         button(page, "Preview").click()
@@ -129,7 +131,7 @@ def test_a_new_option_field_gets_a_control(chromium, films, tmp_path, monkeypatc
         'mirror: bool | None = option(None, help="Mirror the frames.", rare=True)',
     )
     monkeypatch.setenv("TEST_VIDEO_FIELDS", "; ".join(fields))
-    with serving(films, tmp_path) as (served, _), looking(chromium, served) as page:
+    with serving(films, tmp_path) as (served, _), looking(chromium, served) as page, slow_jobs(films):
         open_source(page, "clip.mp4")
         assert page.get_by_role("region", name="Effects").get_by_label("Glitter").input_value() == "1"
         control(page, "Glitter").fill("2.5")

@@ -53,6 +53,7 @@ def test_the_live_frame_and_the_comparison_follow_each_correction(page, films, n
 
 def test_a_crop_turns_with_its_file_and_other_files_stay(page, films):
     write_video(films / "framed.mp4", [0, 512], size=(48, 64))
+    control(page, "Model").select_option("none")
     open_source(page, "clip.mp4")
     open_source(page, "framed.mp4")
     button(page, "Draw").click()

@@ -58,6 +58,7 @@ def assert_crop(page, width, height, left, top):
 
 
 def test_the_crop_is_drawn_and_follows_the_mouse_and_the_keyboard(page):
+    control(page, "Model").select_option("none")
     open_source(page, "bars.mp4")
     assert page.locator("#crop").is_hidden()
     type_custom(page, "Crop", "60x40+100+0")
@@ -87,6 +88,7 @@ def test_the_crop_is_drawn_and_follows_the_mouse_and_the_keyboard(page):
 
 def test_draw_starts_from_the_whole_frame_and_takes_a_finger(chromium, served):
     with looking(chromium, served, has_touch=True) as page:
+        control(page, "Model").select_option("none")
         open_source(page, "bars.mp4")
         button(page, "Preview").tap()
         page.locator("#wipe").wait_for(timeout=LONG_MS)
@@ -103,6 +105,7 @@ def test_draw_starts_from_the_whole_frame_and_takes_a_finger(chromium, served):
 @pytest.mark.parametrize("crop", ["auto", "80x48+40+24"])
 @pytest.mark.sample(1)
 def test_a_cropped_job_lies_on_the_same_part_of_its_source(page, crop):
+    control(page, "Model").select_option("none")
     open_source(page, "bars.mp4")
     control(page, "File name").fill(name := f"cropped {crop}.mp4")
     if crop == "auto":
@@ -129,6 +132,7 @@ def test_the_picture_takes_the_shape_that_aspect_gives_it(page):
         size = f"document.querySelector('{selector}').getBoundingClientRect()"
         until(page, f"Math.abs({size}.width / {size}.height - {ratio}) < 0.01", LONG_MS)
 
+    control(page, "Model").select_option("none")
     open_source(page, "bars.mp4")
     has_shape(".after img", 2)
     control(page, "Aspect ratio").select_option("4:3")
@@ -150,6 +154,7 @@ def test_the_picture_takes_the_shape_that_aspect_gives_it(page):
 
 def test_an_untagged_tape_capture_is_shown_as_planned_and_the_preset_can_be_overridden(page, films):
     write_clip(films / "tape.mkv", [np.full((480, 720, 3), 128, np.uint8)] * 2, rate=30)
+    control(page, "Model").select_option("none")
     open_source(page, "tape.mkv", "auto")
     shown_in(page.locator("#output-format"), "1440x1080")
     button(page, "Use 16:9").click()

@@ -15,6 +15,7 @@ from tests.support.browser import (
     open_source,
     serving,
     shown_in,
+    slow_jobs,
     start,
     until,
 )
@@ -68,6 +69,7 @@ def test_wrong_settings_are_reported_beside_the_button(page):
 
 
 def test_a_file_name_stays_text(page):
+    control(page, "Model").select_option("none")
     open_source(page, MARKUP, "x1")
     start(page)
     name = MARKUP
@@ -88,7 +90,7 @@ def test_other_sites_and_paths_are_refused(page, served):
 
 @pytest.mark.slow
 def test_the_server_is_killed_during_a_job_and_the_open_tab_goes_on(chromium, films, tmp_path):
-    with serving(films, tmp_path, slower_s=0.1) as (address, process), looking(chromium, address) as page:
+    with serving(films, tmp_path) as (address, process), looking(chromium, address) as page:
         port = urlsplit(address).port
         with socket.create_connection(("127.0.0.1", port)) as upload:  # a real upload that breaks off
             cookies = "; ".join(f"{one['name']}={one['value']}" for one in page.context.cookies())
@@ -97,9 +99,10 @@ def test_the_server_is_killed_during_a_job_and_the_open_tab_goes_on(chromium, fi
             wait_until(lambda: list(tmp_path.rglob("uploads/*/.*")))  # hidden until it is whole
         open_source(page, "clip.mp4")
         assert not list(tmp_path.rglob("uploads/*"))
-        start(page, "clip_x2")
-        until(page, "/frame 1[01]\\d/.test(document.querySelector('#queue').textContent)", LONG_MS)
-        process.kill()
+        with slow_jobs(films, from_frame=101):
+            start(page, "clip_x2")
+            until(page, "/frame 11\\d/.test(document.querySelector('#queue').textContent)", LONG_MS)
+            process.kill()
         page.locator("#offline").wait_for()
         with serving(films, tmp_path, port=port):
             page.locator("#offline").wait_for(state="hidden")

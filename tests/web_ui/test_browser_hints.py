@@ -3,7 +3,7 @@
 import pytest
 
 from tests.cli.test_restore_suggestions import SCENE, draw_cartoon, tear
-from tests.support.browser import button, command_has, looking, serving, shown_in
+from tests.support.browser import button, command_has, looking, serving, serving_in, shown_in
 from tests.support.tiny_compact import write_clip
 from tests.web_ui.test_browser_settings import change, restore_as_shown, show_file
 
@@ -19,8 +19,8 @@ def sources(tmp_path):
     return folder
 
 
-def test_each_hint_can_be_accepted(chromium, sources, tmp_path):
-    with serving(sources, tmp_path) as (address, _), looking(chromium, address) as page:
+def test_each_hint_can_be_accepted(chromium, server, sources, tmp_path):
+    with serving_in(server, sources, tmp_path) as address, looking(chromium, address) as page:
         show_file(page, "cel.mkv")
         button(page, "Use realesr-animevideo").click()
         shown_in(page.locator("dialog[open] tr:focus-within, dialog[open] li:focus-within"), "realesr-animevideo")

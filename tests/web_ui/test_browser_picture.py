@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from tests.support.browser import LONG_MS, box, button, open_source, shown_in, start, until
+from tests.support.browser import LONG_MS, box, button, control, open_source, shown_in, start, until
 from tests.support.media_files import sample_image, write_video
 
 pytestmark = pytest.mark.browser
@@ -65,6 +65,7 @@ def test_with_a_queue_the_picture_takes_30_percent_of_the_window(page, films, si
 @pytest.mark.parametrize(("name", "scale", "zoom"), [("clip.mp4", "x2", "Fit"), ("large.png", "x4", "100%")])
 def test_a_preview_opens_at_100_percent_unless_that_shrinks_it(page, films, name, scale, zoom):
     Image.fromarray(sample_image(0, 200, 300)).save(films / "large.png")
+    control(page, "Model").select_option("none")
     open_source(page, name, scale)
     button(page, "Preview").click()
     button(page, "Save frame").wait_for(timeout=LONG_MS)

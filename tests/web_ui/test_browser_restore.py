@@ -13,6 +13,7 @@ from tests.support.browser import (
     job,
     open_source,
     shown_in,
+    slow_jobs,
     start,
     unfold,
     until,
@@ -39,6 +40,7 @@ def open_folder(page, name, count):
 
 def test_a_hint_changes_only_its_file(page, films):
     write_video(films / "tape.mkv", [0, 512], size=(480, 720), codec="ffv1")
+    control(page, "Model").select_option("none")
     open_source(page, "tape.mkv")
     button(page, "Use 16:9").click()
     command_has(page, "--aspect 16:9")
@@ -154,12 +156,13 @@ def test_all_waiting_jobs_are_cancelled_at_once(page, films):
     for number in range(3):
         (films / f"tapes/{number}.mp4").hardlink_to(films / "clip.mp4")
     open_folder(page, "tapes", 3)
-    button(page, "Restore 3 files").click()
-    shown_in(job(page, "0.mp4"), "running")
-    button(page, "Cancel waiting").click()
-    job(page, "1.mp4").wait_for(state="detached")
-    button(page, "Cancel 0.mp4").click()
-    job(page, "0.mp4").wait_for(state="detached")
+    with slow_jobs(films):
+        button(page, "Restore 3 files").click()
+        shown_in(job(page, "0.mp4"), "running")
+        button(page, "Cancel waiting").click()
+        job(page, "1.mp4").wait_for(state="detached")
+        button(page, "Cancel 0.mp4").click()
+        job(page, "0.mp4").wait_for(state="detached")
 
 
 def test_colour_and_faces_are_offered_for_photographs_and_tape_repairs_for_videos(page, films):

@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from tests.support.browser import LONG_MS, button, control, job, looking, serving, shown_in, start
+from tests.support.browser import LONG_MS, button, control, job, looking, serving_in, shown_in, start
 from tests.support.media_files import write_video
 
 pytestmark = pytest.mark.browser
@@ -21,7 +21,7 @@ def drop(page, *paths):
         session.send("Input.dispatchDragEvent", {"type": kind, "x": 600, "y": 300, "data": data})
 
 
-def test_an_upload_keeps_its_date_and_companions_and_its_result_outlives_it(chromium, tmp_path):
+def test_an_upload_keeps_its_date_and_companions_and_its_result_outlives_it(chromium, server, tmp_path):
     own = tmp_path / "own"
     (own / "Subs").mkdir(parents=True)
     (served := tmp_path / "served").mkdir()
@@ -30,7 +30,7 @@ def test_an_upload_keeps_its_date_and_companions_and_its_result_outlives_it(chro
     for name in ("Film.srt", "Film.de.srt", "Subs/French.srt", "Other.srt"):
         (own / name).write_text(SUBTITLE.format(name))
 
-    with serving(served, tmp_path) as (address, _), looking(chromium, address) as page:
+    with serving_in(server, served, tmp_path) as address, looking(chromium, address) as page:
         control(page, "Model").select_option("none")
         drop(page, film, own / "Film.srt", own / "Subs", own / "Other.srt")
         shown_in(page.locator("#companions"), "Film.srt, French.srt")

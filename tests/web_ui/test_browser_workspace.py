@@ -125,6 +125,7 @@ def test_a_large_folder_opens_and_survives_a_reload(page, films, count):
     (folder := films / f"{count} photographs of the whole family, with all holidays and birthdays").mkdir()
     for number in range(count):
         Image.new("RGB", (16 + number % 7, 16)).save(folder / f"IMG_{number:05}.jpg")
+    control(page, "Model").select_option("none")
     page.get_by_label("Path of a file").fill(folder.name)
     button(page, "Open").click()
     if count > 1000:

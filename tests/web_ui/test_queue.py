@@ -208,7 +208,9 @@ def test_a_file_replaced_while_queued_is_not_worked_on(tmp_path, request_of, vid
     assert len(read_times(tmp_path / "out.mkv")) == 5
 
 
-def test_one_failure_does_not_stop_the_others(tmp_path, request_of, capsys):
+def test_one_failure_does_not_stop_the_others(tmp_path, request_of, video, capsys):
+    write_video(video, [0, 512], size=(16, 24))
+
     def work(request, progress):
         if request.target.endswith("bad.mkv"):
             raise ZeroDivisionError("surprise")
