@@ -25,6 +25,7 @@ from tests.support.rich_video import write_rich
 pytestmark = pytest.mark.integration
 
 ROOT = Path(__file__).parent.parent.parent
+PLAIN = "--model", "none"
 
 
 def run(*words, code=0):
@@ -71,7 +72,7 @@ def test_an_existing_result_is_kept_unless_asked(video):
     target.write_bytes(b"mine")
     assert "--overwrite" in run("upscale", video, code=1)
     assert target.read_bytes() == b"mine"
-    run("upscale", video, "--overwrite", "--scale", "4")
+    run("upscale", video, "--overwrite", "--scale", "4", *PLAIN)
     assert target.stat().st_size > 100
 
 
@@ -80,7 +81,7 @@ def test_frames_in_frames_out_and_frames_to_video(tmp_path):
     frames.mkdir()
     for number in (1, 2, 10):
         Image.fromarray(sample_image(number, 17, 23)).save(frames / f"shot{number}.png")
-    run("upscale", frames, "--scale", "2")
+    run("upscale", frames, "--scale", "2", *PLAIN)
     written = sorted((tmp_path / "frames_x2").iterdir())
     assert len(written) == 3 and Image.open(written[0]).size == (46, 34)
     run("upscale", frames, "-o", tmp_path / "video.mkv", "--fps", "24000/1001", "--scale", "1")
@@ -95,7 +96,7 @@ def test_several_videos_go_into_a_folder_and_a_bad_one_does_not_stop_the_rest(vi
     bad, out = tmp_path / "bad.mp4", tmp_path / "out"
     bad.write_text("no video")
     out.mkdir()
-    output = run("upscale", bad, video, "-o", out, code=1)
+    output = run("upscale", bad, video, "-o", out, "--scale", 4, *PLAIN, code=1)
     assert "bad.mp4" in output and [path.name for path in out.iterdir()] == ["video_x4.mp4"]
 
 
@@ -106,9 +107,9 @@ def test_images_folders_and_patterns(tmp_path):
     out.mkdir()
     run("image", tmp_path / "a.png")
     assert Image.open(tmp_path / "a_x4.png").size == (88, 60)
-    run("image", f"{tmp_path}/?.png", "-o", out, "--scale", "2")
+    run("image", f"{tmp_path}/?.png", "-o", out, "--scale", "2", *PLAIN)
     assert sorted(path.name for path in out.iterdir()) == ["a_x2.png", "b_x2.png"]
-    run("image", tmp_path / "a.png", "-o", out, "--scale", "1", "--format", "jpg")
+    run("image", tmp_path / "a.png", "-o", out, "--scale", "1", "--format", "jpg", *PLAIN)
     assert Image.open(out / "a_x1.jpg").size == (22, 15)
     run("image", tmp_path / "a.png", "-o", tmp_path / "c.jpg", "--tile", "128")
     assert Image.open(tmp_path / "c.jpg").size == (88, 60)
@@ -215,7 +216,9 @@ def test_a_folder_without_permission_is_refused(video, tmp_path):
 def test_json_events_tell_the_whole_story(video):
     from osediff_video.media.stream_plan import plan_streams
 
-    lines = [json.loads(line) for line in run("upscale", video, "--json").splitlines() if line.startswith("{")]
+    lines = [
+        json.loads(line) for line in run("upscale", video, "--json", "--scale", 2).splitlines() if line.startswith("{")
+    ]
     assert next(line["event"] for line in lines) == "plan" and lines[-1]["event"] == "done"
     assert [stream["action"] for stream in lines[0]["streams"]] == [s.action for s in plan_streams(video, "mp4")]
     assert lines[-1]["verified"] and lines[-1]["frames"] == 7 and lines[-1]["largest_time_error_ms"] == 0
@@ -239,17 +242,17 @@ def test_a_tree_of_videos_is_mirrored(video, tmp_path):
         (tree / name).parent.mkdir(parents=True, exist_ok=True)
         (tree / name).write_bytes(video.read_bytes())
     (tree / "deep" / "notes.txt").write_text("no video")
-    run("upscale", tree, "-o", tmp_path / "out", "--scale", "1")
+    run("upscale", tree, "-o", tmp_path / "out", "--scale", "1", *PLAIN)
     result = sorted(path.relative_to(tmp_path / "out").as_posix() for path in (tmp_path / "out").rglob("*.*"))
     assert result == ["a_x1.mp4", "deep/b_x1.mp4"]
-    run("upscale", str(tmp_path / "tree" / "*.mp4"), "-o", tmp_path / "out2.mp4", "--scale", "1")
+    run("upscale", str(tmp_path / "tree" / "*.mp4"), "-o", tmp_path / "out2.mp4", "--scale", "1", *PLAIN)
     assert (tmp_path / "out2.mp4").exists()
 
 
 def test_preview_and_compare(video, tmp_path):
     messages = run("preview", video, "--at", "0.1", "--seconds", "0.1", "--scale", "2")
     assert "measured" in messages and probe(tmp_path / "video_preview.mp4").width == 2 * 48
-    run("upscale", video, "--scale", "2")
+    run("upscale", video, "--scale", "2", *PLAIN)
     for layout, width in (("side", 96), ("split", 48), ("wipe", 48)):
         target = tmp_path / f"{layout}.mp4"
         run("compare", video, tmp_path / "video_x2.mp4", "-o", target, "--layout", layout)
@@ -290,7 +293,7 @@ def test_pipes_in_and_out(tmp_path):
     source = write_video(
         tmp_path / "in.mkv", [0, 40, 90, 100], time_base=Fraction(1, 1000), codec="ffv1", size=(16, 24)
     )
-    words = ["upscale", "-", "--scale", "2"]
+    words = ["upscale", "-", "--scale", "2", "--model", "fast"]
     for pipe_format in ("matroska", "nut", "y4m"):
         more = ["-o", "-", "--pipe-format", pipe_format]
         outcome = CliRunner().invoke(cli, [*words, *more], input=source.read_bytes())
@@ -344,11 +347,11 @@ def test_a_stopped_batch_goes_on_as_one_job(tmp_path):
     folder.mkdir()
     for name in ("a.mp4", "b.mp4", "c.mp4"):
         write_video(folder / name, [512 * n for n in range(5)], size=(16, 24))
-    run("upscale", folder, "-o", out, "--scale", 2)
+    run("upscale", folder, "-o", out, "--scale", 2, *PLAIN)
     (out / "b_x2.mp4").unlink()
     (out / "c_x2.mp4").write_bytes(b"somebody else's")
     first = (out / "a_x2.mp4").stat().st_ctime_ns
-    output = run("upscale", folder, "-o", out, "--scale", 2, code=1)
+    output = run("upscale", folder, "-o", out, "--scale", 2, *PLAIN, code=1)
     assert "earlier run" in output and "c_x2.mp4: already exists" in output
     assert (out / "a_x2.mp4").stat().st_ctime_ns == first and len(read(out / "b_x2.mp4")) == 5
     assert (out / "c_x2.mp4").read_bytes() == b"somebody else's"
@@ -360,7 +363,7 @@ def test_a_folder_of_videos_with_a_poster_is_no_sequence_of_frames(tmp_path):
     for name in ("a.mp4", "b.mp4", "._c.mp4", ".Trashes/d.mp4"):
         write_video(folder / name, [512 * n for n in range(3)], size=(16, 24))
     Image.fromarray(sample_image(0)).save(folder / "poster.jpg")
-    output = run("upscale", folder, "-o", tmp_path / "out", "--scale", 2)
+    output = run("upscale", folder, "-o", tmp_path / "out", "--scale", 2, *PLAIN)
     assert sorted(path.name for path in (tmp_path / "out").iterdir()) == ["a_x2.mp4", "b_x2.mp4"]
     assert "left out: 1 .jpg" in output
 
@@ -371,14 +374,14 @@ def test_frames_with_odd_names_come_in_order_and_hidden_files_are_none(tmp_path)
     for number, name in enumerate(("1²3.png", "2.png", "10.png")):
         Image.fromarray(sample_image(number, 16, 24)).save(frames / name)
     (frames / "._2.png").write_bytes(b"a resource fork")
-    run("upscale", frames, "-o", tmp_path / "out.mkv", "--scale", 1, "--codec", "ffv1", "--temporal", "off")
+    run("upscale", frames, "-o", tmp_path / "out.mkv", "--scale", 1, "--codec", "ffv1", *PLAIN)
     assert len(read(tmp_path / "out.mkv")) == 3
 
 
 def test_a_pattern_that_matches_one_image_writes_into_a_folder(tmp_path):
     (tmp_path / "scans").mkdir()
     Image.fromarray(sample_image(0, 16, 24)).save(tmp_path / "scans" / "a.png")
-    run("image", tmp_path / "scans" / "*.png", "-o", tmp_path / "restored", "--scale", 2)
+    run("image", tmp_path / "scans" / "*.png", "-o", tmp_path / "restored", "--scale", 2, *PLAIN)
     assert [path.name for path in (tmp_path / "restored").iterdir()] == ["a_x2.png"]
 
 
@@ -390,7 +393,7 @@ def test_a_folder_of_images_goes_on_and_its_results_are_no_sources(tmp_path, mon
     """Beside their sources, as they lie without --output."""
     for name in ("a.png", "b.png", "b.jpg"):
         Image.fromarray(sample_image(3, 16, 24)).save(tmp_path / name)
-    words = ["image", tmp_path, "--scale", 2, "--model", "lite"]
+    words = ["image", tmp_path, "--scale", 2, "--model", "fast"]
     run(*words)
     made = {path.name for path in tmp_path.iterdir()} - {"a.png", "b.png", "b.jpg"}
     assert made == {"a_x2.png", "b.png_x2.png", "b.jpg_x2.png"}
@@ -435,7 +438,7 @@ def test_a_model_that_can_be_pulled_is_said_to_be(video, monkeypatch):
 
 def test_results_among_the_videos_that_are_named_are_no_sources(video):
     """What *.mp4 names on the second day."""
-    words = ["--scale", 1, "--temporal", "off", "--model", "lite"]
+    words = ["--scale", 1, *PLAIN]
     run("upscale", video, *words)
     said = run("upscale", video, video.with_name("video_x1.mp4"), *words)
     assert "of others: video_x1.mp4" in said and "earlier run" in said

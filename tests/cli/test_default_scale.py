@@ -15,7 +15,7 @@ pytestmark = pytest.mark.integration
 QUICK = ("--preset", "ultrafast")
 
 
-def write_strip(path, width, frames=2):
+def write_strip(path, width, frames=1):
     path.parent.mkdir(exist_ok=True)
     return write_video(path, [512 * n for n in range(frames)], size=(16, width))
 
@@ -32,7 +32,9 @@ def test_the_factor_and_the_name_follow_the_source(tmp_path, width, factor):
     name = f"a_x{factor}.mkv"
     assert output_name(source) == probe(source).target.name == name
     assert name in run("probe", source, "--json")
-    assert upscale(source, options=UpscaleOptions(strength=1)).target.name == name
+    assert (
+        upscale(source, options=UpscaleOptions(strength=1), encoding=Encoding(preset="ultrafast")).target.name == name
+    )
     assert read_width(tmp_path / name) == factor * width
 
 

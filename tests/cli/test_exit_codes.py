@@ -154,14 +154,14 @@ def test_a_wrong_command_is_2(whole):
 
 @pytest.mark.parametrize("kind", ["dead link", "not media", "empty"])
 @pytest.mark.parametrize("command", ["image", "upscale", "watch", "probe"])
-def test_an_unreadable_file_fails_its_batch_and_the_others_are_made(command, kind, whole, tmp_path):
+def test_an_unreadable_file_fails_its_batch_and_the_others_are_made(command, kind, tmp_path):
     folder = tmp_path / "in"
     folder.mkdir()
     good = folder / ("good.png" if command == "image" else "good.mkv")
     if command == "image":
         Image.fromarray(sample_image(0)).save(good)
     else:
-        good.write_bytes(whole.read_bytes())
+        write_video(good, [0, 512], size=(16, 24))
     bad = good.with_stem("bad")
     if kind == "dead link":
         bad.symlink_to("gone")

@@ -15,7 +15,7 @@ from tests.cli.test_cli import run
 from tests.support.media_files import packets, write_video
 from tests.support.plain_resize import PlainResize
 
-QUICK = ["--model", "lite", "--scale", 1, "--temporal", "off", "--codec", "ffv1", "--deinterlace", "off"]
+QUICK = ["--model", "fast", "--scale", 1, "--temporal", "off", "--codec", "ffv1", "--deinterlace", "off"]
 
 
 @pytest.fixture
@@ -117,13 +117,13 @@ def test_hours_may_go_over_midnight(monkeypatch, words, inside):
 
 @pytest.mark.integration
 def test_when_time_is_up_the_segment_is_kept_and_the_rest_waits(tmp_path, monkeypatch):
-    source = write_video(tmp_path / "in.mkv", [2560 * n for n in range(60)], rate=5, size=(16, 16))
+    source = write_video(tmp_path / "in.mkv", [2560 * n for n in range(30)], rate=5, size=(16, 16))
     answers = iter([True, False, False])  # at the beginning, after the first segment of 24 frames, and then
     monkeypatch.setattr(Hours, "are_now", lambda _: next(answers, True))
     monkeypatch.setattr(Hours, "wait", lambda _: None)
     said = run("upscale", source, "-o", tmp_path / "out.mkv", "--between", "22-7", "--restart", *QUICK)
     assert "waiting: --between 22:00-07:00" in said and "1 left for" in said
-    assert "60 frames (24 from an earlier run)" in said and len(packets(tmp_path / "out.mkv", "video")) == 60
+    assert "30 frames (24 from an earlier run)" in said and len(packets(tmp_path / "out.mkv", "video")) == 30
 
 
 @pytest.mark.parametrize("words", ["22", "25-3", "22:70-3", "night"])

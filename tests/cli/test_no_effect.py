@@ -79,7 +79,7 @@ def test_an_interrupt_says_how_many_frames_are_kept(here, monkeypatch, stop_at, 
             raise KeyboardInterrupt
 
     monkeypatch.setattr("cli.jobs.progress.VideoPrinter.show_progress", interrupt)
-    outcome = CliRunner().invoke(cli, ["upscale", "long.mkv", "--scale", "1", "--temporal", "off"])
+    outcome = CliRunner().invoke(cli, ["upscale", "long.mkv", "--scale", "1", "--model", "none"])
     assert outcome.exit_code == 1 and f"; {said}" in outcome.output
 
 

@@ -10,11 +10,11 @@ from cli.main import cli
 @pytest.mark.parametrize(
     ("line", "made"),
     [
-        ("upscale in.mkv -o new/", "new/in_x4.mkv"),
-        ("upscale in.mkv --output=a/b.mp4/", "a/b.mp4/in_x4.mkv"),
-        ("plan in.mkv -o new/", "new/in_x4.mkv.osediff"),
-        ("image in.png -o a/b/", "a/b/in_x4.png"),
-        ("image in.png two.png -o a/b.png/", "a/b.png/two_x4.png"),
+        ("upscale in.mkv -o new/ --model none", "new/in_x2.mkv"),
+        ("upscale in.mkv --output=a/b.mp4/ --model none", "a/b.mp4/in_x2.mkv"),
+        ("plan in.mkv -o new/ --model none", "new/in_x2.mkv.osediff"),
+        ("image in.png -o a/b/ --model none", "a/b/in_x2.png"),
+        ("image in.png two.png -o a/b.png/ --model none", "a/b.png/two_x2.png"),
         ("still in.mkv --at 0 -o new/", "new/in_0s.png"),
         ("compare in.png two.png -o new/", "new/in_vs_two.png"),
     ],

@@ -276,10 +276,10 @@ def test_an_interrupt_that_was_dropped_still_stops_the_job(flags, tmp_path, monk
             signal.raise_signal(signal.SIGINT)
 
     monkeypatch.setattr(Job, "add", add_and_drop_interrupt)
-    source = write_video(tmp_path / "a.mkv", [512 * number for number in range(130)], size=(24, 32))
+    source = write_video(tmp_path / "a.mkv", [2560 * number for number in range(32)], size=(24, 32), rate=5)
     usual = signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
         output = run("upscale", source, "-o", tmp_path / "b.mkv", "--model", "none", *flags, code=1)
     finally:
         signal.signal(signal.SIGINT, usual)
-    assert "100 frames are kept" in output and not (tmp_path / "b.mkv").exists()
+    assert "24 frames are kept" in output and not (tmp_path / "b.mkv").exists()

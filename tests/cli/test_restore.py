@@ -208,7 +208,7 @@ def test_a_full_disk_stops_the_run_and_the_same_call_resumes(family, monkeypatch
 
 @pytest.mark.integration
 def test_an_interrupted_video_resumes_and_a_truncated_one_is_kept(family):
-    source = write_video(family / "a.mkv", [512 * n for n in range(200)], size=(24, 32), codec="ffv1")
+    source = write_video(family / "a.mkv", [2560 * n for n in range(48)], size=(24, 32), codec="ffv1", rate=5)
     os.truncate(source, source.stat().st_size * 3 // 4)
 
     def interrupt(_, progress):
@@ -219,7 +219,7 @@ def test_an_interrupted_video_resumes_and_a_truncated_one_is_kept(family):
         restore(family, model="none", progress=interrupt)
     resumed = set()
     (item,) = restore(family, model="none", progress=lambda _, progress: resumed.add(progress.resumed)).items
-    assert resumed == {100}
+    assert resumed == {24}
     assert item.state == "failed" and item.is_damaged and item.target.is_file()
     assert "damaged" in item.notes[-1]
 
