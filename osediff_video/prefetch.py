@@ -5,6 +5,7 @@ import threading
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
 from concurrent.futures import CancelledError, Executor, Future, ThreadPoolExecutor
+from contextlib import suppress
 from contextvars import ContextVar, copy_context
 from itertools import islice
 
@@ -103,6 +104,8 @@ def prefetch[T](
         raise
     finally:
         stopped.set()
+        with suppress(queue.Empty):
+            ready.get_nowait()  # wakes a thread that waits for room
         thread.join(patience_s)
 
 
