@@ -40,7 +40,7 @@ docs/results.md lists them under Limits. Never widen a bound or raise a ceiling.
 """
 
 
-@dataclass
+@dataclass(eq=False)
 class Model:
     upscaler: Upscaler
     scale: int

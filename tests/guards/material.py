@@ -1,6 +1,7 @@
 """Test images that no model was trained on. Those that take a scale return the ground truth and a degraded source."""
 
 import io
+from functools import cache
 from pathlib import Path
 
 import av
@@ -105,11 +106,13 @@ def coded(frames, crf):
         return [frame.to_ndarray(format="rgb24") for frame in container.decode(video=0)][-1]
 
 
+@cache
 def blocks(scale):
     truths = [street(4 * index) for index in range(4)]
     return truths[-1], coded([small(truth, scale) for truth in truths], 40)
 
 
+@cache
 def combs(scale):
     """Two fields of a moving picture in one frame, not deinterlaced."""
     first, second = street(), street(16)
@@ -118,6 +121,7 @@ def combs(scale):
     return first, low
 
 
+@cache
 def grain(scale):
     rng = np.random.default_rng(5)
     low = (
@@ -127,6 +131,7 @@ def grain(scale):
     return street(), np.clip(np.rint(low), 0, 255).astype(np.uint8)
 
 
+@cache
 def subtitles(scale):
     page = street()
     for colour, thickness in (((0, 0, 0), 5), ((255, 255, 255), 2)):
@@ -136,6 +141,7 @@ def subtitles(scale):
     return page, coded([small(page, scale)] * 3, 26)
 
 
+@cache
 def screen(scale):
     """Windows with thin frames and letters on flat areas, as a recorded desktop."""
     page = np.full((HEIGHT, WIDTH, 3), 228, np.uint8)
@@ -149,6 +155,7 @@ def screen(scale):
     return page, coded([small(page, scale)] * 3, 28)
 
 
+@cache
 def letterbox(scale):
     page = street()
     page[:BAR_PX], page[-BAR_PX:] = 0, 0

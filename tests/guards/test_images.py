@@ -1,5 +1,7 @@
 """No bundled model makes an image worse than bicubic does. Errors are in 8-bit code values."""
 
+from functools import cache
+
 import cv2
 import numpy as np
 import pytest
@@ -16,6 +18,7 @@ DETAILED = ["text", "line_art", "scene", "face"]
 COLOURS = {"purple": (120, 40, 200), "red": (255, 0, 0), "green": (0, 255, 0), "blue": (0, 0, 255)}
 
 
+@cache
 def upscaled(model, name):
     """Return the model's result, bicubic and the ground truth."""
     truth = getattr(material, name)()

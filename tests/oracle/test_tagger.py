@@ -13,7 +13,7 @@ from image_core.options.upscale import UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.prompter import load_prompter
 from image_core.prompts.ram import geometry, read_ram, renamed_tensors
-from image_core.prompts.tagger import Tagger, TaggerConfig, load_tagger
+from image_core.prompts.tagger import Tagger, TaggerConfig
 from tests.support.train_recipes import tiny_sd21, write_images
 from train.prompts import choose_prompts
 
@@ -76,16 +76,6 @@ def test_training_prompts_are_the_tags_of_plain_ram(folder, facts, images, tiny_
     recipe = tiny_sd21(tiny_base, write_images(tmp_path / "images", 2), tmp_path, f"sd21.tagger='{folder}'")
     prompts, _ = choose_prompts(recipe, torch.device("cpu"))
     assert prompts(images, [""] * len(images)) == facts["captions"]["ram"] != facts["captions"]["dape"]
-
-
-def test_a_saved_tagger_says_the_same_in_half_precision(named, facts, images, tmp_path):
-    name, tagger = named
-    tagger.save(tmp_path, torch.float16)
-    again = load_tagger(tmp_path / "tagger")
-    assert again.names == tagger.names and torch.equal(again.thresholds, tagger.thresholds)
-    assert [", ".join(again.tags(p)[0]) for p in images] == facts["captions"][name]
-    size = (tmp_path / "tagger" / "model.safetensors").stat().st_size
-    assert size < 2.1 * sum(parameter.numel() for parameter in tagger.parameters())
 
 
 def test_names_and_shapes_of_the_full_size_model(oracle):

@@ -13,6 +13,7 @@ from image_core.errors import OutputError
 from image_core.options.upscale import UpscaleOptions
 from image_core.storage.sealed import read_sealed, write_sealed
 from image_core.upscalers.interface import Request
+from osediff_video import unfinished_frames
 from osediff_video.flow.matching import match_frames, smooth_planes
 from osediff_video.flow.raft import UPDATES, Raft
 from osediff_video.job.folder import Job, job_folder
@@ -38,8 +39,8 @@ from tests.support.tiny_lite import upscaler
 @pytest.fixture(scope="module")
 def video(tmp_path_factory):
     """Two segments of 24 frames, at six a second."""
-    return write_video(tmp_path_factory.mktemp("wiring") / "in.mkv", [2133 * n for n in range(200)], size=(16, 16),
-                       options={"preset": "ultrafast"})  # fmt: skip
+    return write_video(tmp_path_factory.mktemp("wiring") / "in.mkv", [2133 * n for n in range(48)], size=(16, 16),
+                       options={"preset": "ultrafast"}, rate=Fraction(6))  # fmt: skip
 
 
 def names(kind):
@@ -79,14 +80,15 @@ def test_the_content_of_a_named_file_is_part_of_the_job(video, tmp_path, name, c
 @pytest.mark.integration
 def test_restart_begins_anew_and_another_format_is_not_gone_on_with(video, tmp_path):
     target = tmp_path / "out.mkv"
-    stopped_copy(video, target, 150)
+    stopped_copy(video, target, 36)
     path = job_folder(target) / "manifest.json"
     values = read_sealed(path)
     write_sealed(path, values | {"format": values["format"] + 1})
     with pytest.raises(OutputError, match="written by another version"):
         copy(video, target)
     write_sealed(path, values)
-    stopped_copy(video, target, 160)
+    stopped_copy(video, target, 40)
+    assert unfinished_frames(target) == 24
     assert copy(video, target, restart=True).resumed == 0
 
 

@@ -1,6 +1,7 @@
 """A stand-in for a generative model: it knows the true scene, and adds texture that is new in every frame."""
 
 import zlib
+from functools import cache
 
 import cv2
 import numpy as np
@@ -18,6 +19,7 @@ def draw_texture(seed, shape, sigma, deviation):
     return noise * (deviation / noise.std())
 
 
+@cache
 def draw_scene(seed=0):
     """Return coloured texture of several sizes with some hard edges, wider than a frame."""
     shape = HEIGHT + 64, WIDTH + 256

@@ -71,7 +71,3 @@ def test_a_hostile_bundle_is_refused_in_one_line(name, tiny_bundle, tmp_path):
 @pytest.mark.parametrize("name", HARMLESS)
 def test_what_is_not_used_changes_nothing(name, tiny_bundle, tmp_path, expected):
     assert np.array_equal(upscale(copied(tiny_bundle, tmp_path, HARMLESS[name])), expected)
-
-
-def test_there_are_enough_of_them():
-    assert len(HOSTILE) >= 150

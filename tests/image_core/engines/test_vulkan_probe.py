@@ -13,6 +13,7 @@ from image_core.engines.vulkan.probe import load_probe
 from image_core.storage.sealed import write_sealed
 from image_core.upscalers.choice import choose_model
 from osediff_video import load_upscaler
+from tests.support.ray_nodes import wait_until
 
 pytestmark = pytest.mark.integration
 
@@ -49,7 +50,7 @@ def install(tmp_path, monkeypatch):
 def test_after_a_failure_the_cpu_computes_with_one_note(install, code, words, monkeypatch, capsys):
     install(code)
     if "sleep" in code:
-        monkeypatch.setattr(probe, "TIMEOUT_S", 0.5)
+        monkeypatch.setattr(probe, "TIMEOUT_S", 0.05)
     messages = []
     assert not load_upscaler(report=messages.append).is_on_gpu
     [note] = [message for message in messages if message.startswith("note:")]
@@ -60,10 +61,18 @@ def test_after_a_failure_the_cpu_computes_with_one_note(install, code, words, mo
 
 
 @pytest.mark.parametrize("ending", ["os.kill(os.getpid(), 9)", "time.sleep(60)"])
-def test_a_complete_answer_counts_however_the_child_ends(install, ending, monkeypatch):
-    install(f"{WORKING}import os, time\ndestroy_gpu_instance = lambda: {ending}")
+def test_a_complete_answer_counts_however_the_child_ends(install, ending, tmp_path, monkeypatch):
+    answered = tmp_path / "answered"
+    install(f"{WORKING}import os, time\ndef destroy_gpu_instance(): os.mkdir({str(answered)!r}); {ending}")
+    wait_for_child = probe.wait_for_child
+
+    def wait_after_the_answer(child):
+        wait_until(lambda: answered.exists() or child.poll() is not None)
+        return wait_for_child(child)
+
     if "sleep" in ending:
-        monkeypatch.setattr(probe, "TIMEOUT_S", 3)
+        monkeypatch.setattr(probe, "TIMEOUT_S", 0.05)
+        monkeypatch.setattr(probe, "wait_for_child", wait_after_the_answer)
     assert gpus.find_gpu() == (0, "card", "integrated GPU") and gpus.find_driver_failure() is None
 
 

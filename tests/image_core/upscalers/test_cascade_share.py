@@ -1,5 +1,7 @@
 """How much of a cascade's generator counts."""
 
+from functools import cache
+
 import numpy as np
 import pytest
 
@@ -8,10 +10,12 @@ from image_core.upscalers.interface import Request
 from osediff_video import UpscaleOptions, VideoOptions, load_upscaler, upscale_frames
 from tests.support.media_files import sample_image
 
+load_once = cache(load_upscaler)
+
 
 def measure_share(model, deblur, is_video, scale=4):
     """Return what is left of a generator's change to the start."""
-    cascade = load_upscaler(model, UpscaleOptions(scale, deblur=deblur))
+    cascade = load_once(model).with_options(UpscaleOptions(scale, deblur=deblur))
     request = Request(np.zeros((8, 8, 3), np.uint8), start=np.zeros((16, 16, 3), np.uint8), is_video=is_video)
     start = np.zeros((8 * scale, 8 * scale, 3), np.float32)
     result = start + 0.5

@@ -1,6 +1,7 @@
 """Brightness, white balance and saturation: their curves, `auto`, the suggestions, and whole jobs."""
 
 from contextlib import suppress
+from fractions import Fraction
 
 import numpy as np
 import pytest
@@ -115,9 +116,10 @@ def test_frames_get_the_correction_of_images(model):
 
 @pytest.mark.integration
 def test_auto_is_constant_within_a_scene_also_after_a_resume(tmp_path):
-    dark = [light(draw_scene(0), -2 + number / 300) for number in range(150)]
-    images = dark + [draw_scene(1)] * 20
-    source = write_video(tmp_path / "in.mkv", [40 * n for n in range(170)], images=images, size=(96, 128))
+    dark = [light(draw_scene(0), -2 + number / 120) for number in range(60)]  # into the third segment of 24 frames
+    images = dark + [draw_scene(1)] * 10
+    times = [2133 * n for n in range(len(images))]
+    source = write_video(tmp_path / "in.mkv", times, images=images, size=(96, 128), rate=Fraction(6))
     options = UpscaleOptions(1, brightness="auto", white_balance="auto")
     arguments = {"model": "none", "options": options, "encoding": Encoding("ffv1")}
 
@@ -125,7 +127,7 @@ def test_auto_is_constant_within_a_scene_also_after_a_resume(tmp_path):
         return np.array([frame.image for frame in open_source(path, VideoOptions())[0].frames()], float)
 
     def stop(progress):
-        if progress.frames > 125:
+        if progress.frames > 54:
             raise KeyboardInterrupt
 
     with suppress(KeyboardInterrupt):
@@ -134,7 +136,7 @@ def test_auto_is_constant_within_a_scene_also_after_a_resume(tmp_path):
     result = read(upscale(source, tmp_path / "whole.mkv", **arguments).target)
     assert np.array_equal(result, read(tmp_path / "resumed.mkv"))
     gains = result.mean((1, 2, 3)) / read(source).mean((1, 2, 3))
-    assert gains[0] > 1.4 and np.ptp(gains[:150]) < 0.08 and gains[150:] == pytest.approx(1, abs=0.03)
+    assert gains[0] > 1.4 and np.ptp(gains[:60]) < 0.08 and gains[60:] == pytest.approx(1, abs=0.03)
 
 
 @pytest.mark.parametrize("values", [{"brightness": 1}, {"white_balance": "auto"}, {"saturation": 0}])

@@ -3,6 +3,7 @@
 import time
 from dataclasses import replace
 from fractions import Fraction
+from functools import cache
 
 import cv2
 import numpy as np
@@ -163,9 +164,10 @@ def test_frames_keep_place_and_time_and_are_made_as_is_said(way, source, tmp_pat
 def test_a_frame_that_is_not_ready_when_it_must_be_is_resized(source, tmp_path, monkeypatch):
     """The model turns out to be slow: nobody waits for it."""
     slow = RestoredUpscaler.forward
+    stall = cache(lambda: time.sleep(1.5))  # once: the frames that are queued behind it are late by then
 
     def forward(*given):
-        time.sleep(1.5)
+        stall()
         return slow(*given)
 
     monkeypatch.setattr("osediff_video.stages.upscale.live.measure_cost", lambda *_: 0.0)

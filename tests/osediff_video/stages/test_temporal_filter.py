@@ -184,7 +184,8 @@ def test_tiny_frames_are_filtered(size):
 
 
 def test_an_endless_stream_is_read_a_bounded_way_ahead():
-    model, read = Inventor(film_scene(24)), []
+    model = Inventor([frame[:48, :64].copy() for frame in film_scene(24)])
+    read = []
 
     def stream():
         while True:

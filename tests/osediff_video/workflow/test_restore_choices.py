@@ -1,6 +1,7 @@
 """`restore` cuts away no picture unasked, leaves open what a preset omits, and can keep all of its source."""
 
 from contextlib import suppress
+from fractions import Fraction
 
 import av
 import numpy as np
@@ -28,6 +29,8 @@ from tests.support.pans import scene, view
 pytestmark = pytest.mark.integration
 
 PLAIN = {"model": "none", "settings": {"scale": 1}}
+SIX_FPS = Fraction(6)
+"""Gives the shortest segments, of 24 frames."""
 
 
 def plan(source, tmp_path, **arguments):
@@ -110,13 +113,13 @@ def test_another_format_is_another_result(tmp_path):
 
 @pytest.mark.parametrize("is_finished", [True, False])
 def test_work_of_the_earlier_archive_preset_still_counts(tmp_path, monkeypatch, is_finished):
-    source = write_video(tmp_path / "a.mkv", [512 * n for n in range(130)], size=(32, 48))
+    source = write_video(tmp_path / "a.mkv", [2133 * n for n in range(40)], size=(32, 48), rate=SIX_FPS)
     lines = presets.preset_text("archive").splitlines()
     added = ("deflicker", "despot", "stabilize", "chroma_shift", "tv")
     (tmp_path / "archive.toml").write_text("\n".join(line for line in lines if not line.startswith(added)))
 
     def stop(_, progress):
-        if progress.frames > 110 and not is_finished:
+        if progress.frames > 30 and not is_finished:
             raise KeyboardInterrupt
 
     with monkeypatch.context() as earlier:
@@ -129,14 +132,14 @@ def test_work_of_the_earlier_archive_preset_still_counts(tmp_path, monkeypatch, 
         source, tmp_path / "out", preset="archive", model="none", progress=lambda _, now: frames.append(now.frames)
     ).items
     assert (item.state, item.target.name) == (("finished", "a.mp4") if is_finished else ("done", "a.mkv"))
-    assert not set(frames) & set(range(1, 100))
+    assert not set(frames) & set(range(1, 24))
 
 
 def test_a_job_that_a_preset_gave_the_automatic_size_goes_on_with_it(tmp_path):
-    source = write_video(tmp_path / "a.mp4", [512 * n for n in range(230)], size=(16, 24))
+    source = write_video(tmp_path / "a.mp4", [2133 * n for n in range(56)], size=(16, 24), rate=SIX_FPS)
 
     def stop(_, progress):
-        if progress.frames > 150:
+        if progress.frames > 36:
             raise KeyboardInterrupt
 
     assert plan(source, tmp_path, preset="web").settings["size"] != "auto"

@@ -17,7 +17,7 @@ from osediff_video.workflow.batch.watch import check_watched, complete_files, is
 from tests.cli.test_cli import run
 from tests.support.media_files import sample_image, write_video
 
-SETTLE_S = 0.15
+SETTLE_S = 0.01
 
 
 @pytest.fixture
@@ -34,6 +34,7 @@ def test_camcorder_files_are_taken_and_partial_downloads_are_not(tmp_path):
 
 
 def test_files_are_handed_on_once_they_no_longer_change(tmp_path):
+    settle_s = 0.15  # longer than the writer's pauses
     for name in ("a.mp4", "b.png"):
         (tmp_path / name).write_bytes(b"whole")
     for name in (".c.mp4", "d.mp4.part", "e.txt"):
@@ -45,12 +46,12 @@ def test_files_are_handed_on_once_they_no_longer_change(tmp_path):
         with (tmp_path / "slow.mkv").open("wb", buffering=0) as file:
             for _ in range(8):
                 file.write(b"some")
-                time.sleep(SETTLE_S / 2)
+                time.sleep(settle_s / 2)
 
     writer = threading.Thread(target=copy_slowly)
     writer.start()
     seen = {}
-    for path in complete_files(tmp_path, SETTLE_S, once=True):
+    for path in complete_files(tmp_path, settle_s, once=True):
         seen[path.name] = path.read_bytes()
     writer.join()
     assert seen == {"a.mp4": b"whole", "b.png": b"whole", "slow.mkv": b"some" * 8, "empty.mp4": b""}
@@ -133,7 +134,7 @@ def test_the_command_upscales_what_is_there_and_goes_on_after_a_failure(folders)
         output.parent / "log",
     ]
     hook = subprocess.list2cmdline(map(str, note)) if sys.platform == "win32" else " ".join(map(quoted, note))
-    words = ["watch", source, "-o", output, "--once", "--settle", SETTLE_S, "--scale", "2", "--model", "lite"]
+    words = ["watch", source, "-o", output, "--once", "--settle", 0.1, "--scale", "2", "--model", "none"]
     said = run(*words, "--on-done", hook, "--verbose", code=1)
     assert "broken.mp4" in said and "verified: 5 of 5 frames" in said
     photo = output / "trip" / "photo_x2.png"
@@ -150,7 +151,7 @@ def test_the_command_upscales_what_is_there_and_goes_on_after_a_failure(folders)
 @pytest.mark.integration
 def test_each_file_has_a_result_of_its_own(folders):
     source, output = folders
-    words = ["watch", source, "-o", output, "--once", "--settle", SETTLE_S, "--scale", "1", "--model", "lite"]
+    words = ["watch", source, "-o", output, "--once", "--settle", 0.1, "--scale", "1", "--model", "none"]
     write_video(source / "film.avi", [512 * n for n in range(3)], size=(16, 24), codec="mpeg4")
     for name in ("photo.png", "photo.jpg"):
         Image.fromarray(sample_image(0, 16, 24)).save(source / name)
@@ -196,7 +197,7 @@ def test_a_command_gets_the_path_as_one_argument_and_no_shell(tmp_path, capfd):
 def test_upscale_tells_a_command_of_each_result_and_fails_with_it(folders):
     source, output = folders
     write_video(source / "film.mp4", [512 * n for n in range(3)], size=(16, 24))
-    words = ["upscale", source / "film.mp4", "--scale", "1", "--model", "lite", "-o", output.parent / "out.mkv"]
+    words = ["upscale", source / "film.mp4", "--scale", "1", "--model", "none", "-o", output.parent / "out.mkv"]
     said = run(*words, "--on-done", "no-such-program-anywhere", code=1)
     assert "there is no program no-such-program-anywhere" in said and not (output.parent / "out.mkv").exists()
     said = run(*words, "--on-done", f"{quoted(sys.executable)} -c 'raise SystemExit(4)'", code=1)
@@ -212,7 +213,7 @@ def test_image_tells_a_command_of_each_result_and_fails_with_it(folders):
         Image.fromarray(sample_image(0, 16, 24)).save(source / name)
     note = "import sys; open(sys.argv[1], 'a').write(sys.argv[2] + '\\n'); raise SystemExit('a_x2' in sys.argv[2])"
     hook = f"{quoted(sys.executable)} -c {quoted(note)} {quoted(output.parent / 'log')}"
-    words = ["image", source, "--scale", "2", "--model", "lite", "-o", output]
+    words = ["image", source, "--scale", "2", "--model", "none", "-o", output]
     assert "there is no program" in run(*words, "--on-done", "no-such-program-anywhere", code=1)
     said = run(*words, "--on-done", hook, code=1)
     assert "a_x2.png: is done, but" in said and "1 of 2 images failed" in said

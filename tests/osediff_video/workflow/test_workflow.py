@@ -118,13 +118,13 @@ def test_one_frame_is_read_at_its_time(video, tmp_path):
 
 
 def test_unfinished_work_is_counted_and_discarded(tmp_path):
-    video = write_video(tmp_path / "in.mkv", [512 * n for n in range(130)], size=(16, 24))
+    video = write_video(tmp_path / "in.mkv", [2133 * n for n in range(40)], size=(16, 24), rate=Fraction(6))
     target = tmp_path / "out.mkv"
     assert unfinished_frames(target) is None
     discard_unfinished(target)
     with pytest.raises(KeyboardInterrupt):
-        upscale(video, target, model=PlainResize(), encoding=Encoding("ffv1"), progress=stop_after(120))
-    assert unfinished_frames(str(target)) == 100 and job_folder(target).is_dir()
+        upscale(video, target, model=PlainResize(), encoding=Encoding("ffv1"), progress=stop_after(34))
+    assert unfinished_frames(str(target)) == 24 and job_folder(target).is_dir()
     discard_unfinished(str(target))
     assert not job_folder(target).exists() and unfinished_frames(target) is None
     job_folder(target).mkdir()

@@ -3,6 +3,7 @@
 import sys
 import time
 from dataclasses import replace
+from fractions import Fraction
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -14,14 +15,17 @@ from osediff_video import Listener, Runner, Task
 from osediff_video.files.suffixes import PIPE
 from osediff_video.job.folder import job_folder
 from osediff_video.options.video import VideoOptions
+from osediff_video.planning.plan import VideoPlan
 from osediff_video.workflow.cluster import worker
 from osediff_video.workflow.cluster.batch import open_pool, upscale_batch
 from osediff_video.workflow.cluster.board import BAD_NODE, MOST_LOSSES, MOST_ON_A_NODE, Board, Piece
 from osediff_video.workflow.cluster.machines import COMPUTES, Machines
 from osediff_video.workflow.cluster.options import FarmOptions, check_address
 from osediff_video.workflow.cluster.worker import ModelChoice, Worker, remove_abandoned
-from tests.osediff_video.workflow.cluster.test_stretches import EXACT, FRAMES, SEGMENT, everything, images, video  # noqa: F401
+from tests.osediff_video.workflow.cluster.test_stretches import EXACT, everything
 from tests.support.jobs import upscale_video
+from tests.support.media_files import write_video
+from tests.support.motion import pan
 from tests.support.plain_resize import PlainResize
 
 pytestmark = pytest.mark.integration
@@ -30,6 +34,32 @@ CHOICE = ModelChoice("lite", UpscaleOptions(scale=2), "cpu", "fp32")
 TWO = FarmOptions(workers=2)
 QUICK = VideoOptions(temporal="off")
 """The blend over segments is tested with stretches; here it is who makes them."""
+
+FRAMES = 17
+SEGMENT = 5
+"""Four segments, of which the last is the shortest."""
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _short_segments():
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(VideoPlan, "segment_frames", SEGMENT)
+        yield
+
+
+@pytest.fixture(scope="module")
+def video(tmp_path_factory):
+    """A pan at uneven times, with a cut in the second segment and repeated images across its end."""
+    places = [min(number, 8) + max(0, number - 11) for number in range(FRAMES)]
+    images = [pan(place, (24, 32), seed=int(number >= 7)) for number, place in enumerate(places)]
+    return write_video(
+        tmp_path_factory.mktemp("driver") / "in.mp4",
+        [2048 * number + number % 3 for number in range(FRAMES)],
+        images=images,
+        size=(24, 32),
+        options={"qp": "0", "preset": "ultrafast"},
+        sound_from=Fraction(0),
+    )
 
 
 class FakePool:
@@ -138,7 +168,7 @@ class Log(Listener):
 
 
 @pytest.fixture
-def run(video, tmp_path, monkeypatch):  # noqa: F811
+def run(video, tmp_path, monkeypatch):
     """Upscale by fake workers; returns the pool, the results, errors and notes."""
     monkeypatch.setattr("osediff_video.workflow.cluster.worker.load_upscaler", lambda *_, **__: PlainResize(2.0))
     monkeypatch.setattr("osediff_video.workflow.cluster.driver.GROW_S", 0.0)
@@ -158,7 +188,7 @@ def run(video, tmp_path, monkeypatch):  # noqa: F811
 
 
 @pytest.fixture(scope="module")
-def whole(video, tmp_path_factory):  # noqa: F811
+def whole(video, tmp_path_factory):
     """What one run makes."""
     target = tmp_path_factory.mktemp("whole") / "whole.mkv"
     upscale_video(video, target, PlainResize(2.0), EXACT, QUICK)
@@ -166,11 +196,11 @@ def whole(video, tmp_path_factory):  # noqa: F811
 
 
 def test_workers_make_the_packets_of_one_run(run, whole, tmp_path, monkeypatch):
-    monkeypatch.setattr("osediff_video.workflow.cluster.worker.CHUNK_BYTES", 10_000)
+    monkeypatch.setattr("osediff_video.workflow.cluster.worker.CHUNK_BYTES", 2_000)
     outcome = run("a.mkv", "b.mkv")
     assert [result.frames for result in outcome.results] == [FRAMES] * 2 and not outcome.errors
     assert everything(tmp_path / "a.mkv") == everything(tmp_path / "b.mkv") == whole
-    assert outcome.pool.largest == 10_000  # however large a segment is
+    assert outcome.pool.largest == 2_000  # however large a segment is
     assert outcome.progress[-1].total == 2 * FRAMES and not list((tmp_path / "scratch").glob("osediff-worker-*"))
     again = run("a.mkv")
     assert again.results[0].already_finished

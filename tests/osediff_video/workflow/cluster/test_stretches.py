@@ -35,6 +35,9 @@ EXACT = Encoding("ffv1")
 FRAMES, SEGMENT = 86, 25
 """The video has about 6 frames a second: four segments, the last of 11 frames."""
 
+SHORT_FRAMES = 11
+SHORT_SEGMENT = 3
+
 
 @pytest.fixture(scope="module")
 def images():
@@ -59,6 +62,14 @@ def video(images, tmp_path_factory):
         options={"qp": "0", "preset": "ultrafast"},
         sound_from=Fraction(0),
     )
+
+
+@pytest.fixture
+def short(tmp_path_factory, monkeypatch):
+    """Four short segments, where only their bookkeeping matters."""
+    monkeypatch.setattr("osediff_video.planning.plan.VideoPlan.segment_frames", SHORT_SEGMENT)
+    path = tmp_path_factory.mktemp("short") / "in.mp4"
+    return write_video(path, [2048 * number for number in range(SHORT_FRAMES)], size=(24, 32), sound_from=Fraction(0))
 
 
 @pytest.fixture
@@ -132,29 +143,29 @@ def test_one_run_finishes_what_stretches_left(video, model, tmp_path):
     assert result.resumed == SEGMENT and everything(target) == everything(whole.target)
 
 
-def test_what_is_missing_or_damaged_is_named(video, plain, tmp_path):
+def test_what_is_missing_or_damaged_is_named(short, plain, tmp_path):
     target = tmp_path / "out.mkv"
     with pytest.raises(OutputError, match="osediff-video plan"):
-        make_range(Order(video, target, 2, EXACT), plain(), range(1))
+        make_range(Order(short, target, 2, EXACT), plain(), range(1))
     with pytest.raises(OutputError, match="holds no planned job"):
         assemble_job(target)
     assert list(tmp_path.iterdir()) == []
-    plan_job(Order(video, target, 2, EXACT), plain())
+    plan_job(Order(short, target, 2, EXACT), plain())
     with pytest.raises(OutputError, match="has segments 0-3, got 3-4"):
-        make_range(Order(video, target, 2, EXACT), plain(), range(3, 5))
-    make_range(Order(video, target, 2, EXACT), plain(), range(0, 3))
+        make_range(Order(short, target, 2, EXACT), plain(), range(3, 5))
+    make_range(Order(short, target, 2, EXACT), plain(), range(0, 3))
     file = job_folder(target) / "00001.mkv"
     file.write_bytes(file.read_bytes()[:-1] + b"x")
     with pytest.raises(OutputError, match=r"4 segments.*: 1, 3;"):
         assemble_job(target)
-    make_range(Order(video, target, 2, EXACT), plain(), range(0, 4))
-    assert assemble_job(target).frames == FRAMES
+    make_range(Order(short, target, 2, EXACT), plain(), range(0, 4))
+    assert assemble_job(target).frames == SHORT_FRAMES
 
 
-def test_a_segment_of_another_length_is_none_of_this_job(video, plain, tmp_path):
+def test_a_segment_of_another_length_is_none_of_this_job(short, plain, tmp_path):
     target = tmp_path / "out.mkv"
-    plan_job(Order(video, target, 2, EXACT), plain())
-    make_range(Order(video, target, 2, EXACT), plain(), range(4))
+    plan_job(Order(short, target, 2, EXACT), plain())
+    make_range(Order(short, target, 2, EXACT), plain(), range(4))
     record = job_folder(target) / "00002.json"
     values = read_sealed(record)
     write_sealed(record, {**values, "order": values["order"][:-1]})
@@ -162,52 +173,52 @@ def test_a_segment_of_another_length_is_none_of_this_job(video, plain, tmp_path)
         assemble_job(target)
 
 
-def test_a_plan_of_another_input_or_other_settings_is_refused(video, plain, tmp_path):
+def test_a_plan_of_another_input_or_other_settings_is_refused(short, plain, tmp_path):
     source, target = tmp_path / "in.mp4", tmp_path / "out.mkv"
-    shutil.copy(video, source)
+    shutil.copy(short, source)
     plan_job(Order(source, target, 2, EXACT), plain())
     with pytest.raises(OutputError, match="temporal was pixel, is off"):
         make_range(Order(source, target, 2, EXACT, VideoOptions(temporal="off")), plain(), range(1))
-    make_range(Order(video, target, 2, EXACT), plain(), range(4))  # a copy elsewhere is the same input
-    write_video(source, [2048 * number for number in range(FRAMES)])
+    make_range(Order(short, target, 2, EXACT), plain(), range(4))  # a copy elsewhere is the same input
+    write_video(source, [2048 * number for number in range(SHORT_FRAMES)])
     for work in (
         lambda: make_range(Order(source, target, 2, EXACT), plain(), range(1)),
         lambda: assemble_job(target),
     ):
         with pytest.raises(OutputError, match="the input file changed"):
             work()
-    assert assemble_job(target, source=video).frames == FRAMES
+    assert assemble_job(target, source=short).frames == SHORT_FRAMES
 
 
-def test_two_runs_never_make_the_same_segments(video, plain, tmp_path):
+def test_two_runs_never_make_the_same_segments(short, plain, tmp_path):
     target = tmp_path / "out.mkv"
-    plan_job(Order(video, target, 2, EXACT), plain())
+    plan_job(Order(short, target, 2, EXACT), plain())
     other = RangeOfJob(job_folder(target), range(1, 3))
     other.acquire()
     with pytest.raises(OutputError, match=r"another run.*segments 1-2"):
-        make_range(Order(video, target, 2, EXACT), plain(), range(2, 4))
+        make_range(Order(short, target, 2, EXACT), plain(), range(2, 4))
     with pytest.raises(OutputError, match=r"another run.*segments 1-2"):
-        upscale_video(video, target, plain(), EXACT)
-    make_range(Order(video, target, 2, EXACT), plain(), range(3, 4))
+        upscale_video(short, target, plain(), EXACT)
+    make_range(Order(short, target, 2, EXACT), plain(), range(3, 4))
     other.release()
-    make_range(Order(video, target, 2, EXACT), plain(), range(2, 4))
+    make_range(Order(short, target, 2, EXACT), plain(), range(2, 4))
 
 
-def test_no_stretch_begins_while_a_run_holds_the_job(video, plain, tmp_path, monkeypatch):
+def test_no_stretch_begins_while_a_run_holds_the_job(short, plain, tmp_path, monkeypatch):
     target = tmp_path / "out.mkv"
-    plan_job(Order(video, target, 2, EXACT), plain())
+    plan_job(Order(short, target, 2, EXACT), plain())
     monkeypatch.setattr("osediff_video.job.locks.PATIENCE_S", 0.1)
-    with Job(target, [video], None), pytest.raises(OutputError, match="another run"):
-        make_range(Order(video, target, 2, EXACT), plain(), range(1))
+    with Job(target, [short], None), pytest.raises(OutputError, match="another run"):
+        make_range(Order(short, target, 2, EXACT), plain(), range(1))
 
 
-def test_another_torch_is_refused_unless_bits_may_differ(video, plain, tmp_path, monkeypatch):
+def test_another_torch_is_refused_unless_bits_may_differ(short, plain, tmp_path, monkeypatch):
     target = tmp_path / "out.mkv"
-    plan_job(Order(video, target, 2, EXACT), plain())
+    plan_job(Order(short, target, 2, EXACT), plain())
     monkeypatch.setattr("torch.__version__", "1.0")
     with pytest.raises(OutputError, match=r"torch was .*, is 1\.0"):
-        make_range(Order(video, target, 2, EXACT), plain(), range(1))
-    assert make_range(Order(video, target, 2, EXACT), plain(), range(1), mixed=True).frames == SEGMENT
+        make_range(Order(short, target, 2, EXACT), plain(), range(1))
+    assert make_range(Order(short, target, 2, EXACT), plain(), range(1), mixed=True).frames == SHORT_SEGMENT
 
 
 def test_a_damaged_first_pass_is_no_plan(video, model, tmp_path):
