@@ -89,7 +89,8 @@ def resize_bicubic(image: NDArray[Any], height: int, width: int) -> NDArray[Any]
     if image.dtype == np.uint8:
         return np.asarray(Image.fromarray(image).resize((width, height), Image.Resampling.BICUBIC))
     if image.ndim == 3:  # Pillow has RGB of 8 bits only
-        return np.stack([resize_bicubic(image[..., channel], height, width) for channel in range(3)], axis=-1)
+        channels = [resize_bicubic(image[..., channel], height, width) for channel in range(3)]
+        return np.stack(channels, axis=-1)
     values = np.asarray(Image.fromarray(image.astype(np.float32)).resize((width, height), Image.Resampling.BICUBIC))
     return values if image.dtype == np.float32 else np.clip(np.rint(values), 0, 65535).astype(np.uint16)
 
@@ -149,4 +150,6 @@ def crop(tensor: "Tensor", height: int, width: int) -> "Tensor":
 
 
 def compute_luma(image: NDArray[Any]) -> NDArray[np.float32]:
-    return LUMA[0] * image[..., 0] + LUMA[1] * image[..., 1] + LUMA[2] * image[..., 2]
+    red, green, blue = image[..., 0], image[..., 1], image[..., 2]
+    red_weight, green_weight, blue_weight = LUMA
+    return red_weight * red + green_weight * green + blue_weight * blue

@@ -46,7 +46,8 @@ def make_nearest_filter(old: float, new: int) -> Filter:
 @lru_cache(64)
 def make_linear_filter(old: int, new: int, channels: int = 1) -> Filter:
     starts, shares = np.divmod((np.arange(new).repeat(channels) + 0.5) * old / new - 0.5, 1)
-    weights = np.maximum(1 - np.abs(np.arange(4) - shares[:, None]), 0)
+    offsets = np.arange(4) - shares[:, None]
+    weights = np.maximum(1 - np.abs(offsets), 0)
     return Filter(starts.astype(np.int32), weights.astype(np.float32), is_shift=False)
 
 
@@ -106,7 +107,8 @@ def make_shifting_filter(kernel: Kernel, lobes: int, centres: NDArray[Any], step
 def sample_kernel(kernel: Kernel, lobes: int, centres: NDArray[Any], step: float) -> tuple[NDArray[Any], NDArray[Any]]:
     """Return the places and the weights of the taps around each centre, in fours. A reduction widens the kernel."""
     width = max(1, step)
-    places = np.floor(centres[:, None] - lobes * width) + 1 + np.arange(4 * math.ceil(lobes * width / 2))
+    starts = centres[:, None] - lobes * width
+    places = np.floor(starts) + 1 + np.arange(4 * math.ceil(lobes * width / 2))
     return places, kernel((places - centres[:, None]) / width)
 
 

@@ -199,7 +199,8 @@ def fixed_point(panels: Floats) -> Floats:
     """Round panels of weights, (count, inputs, outputs), for fixed_point.h; the result only has the type of floats."""
     count, inputs, outputs = panels.shape
     sizes, most = np.abs(panels), (2**31 - 1) // LARGEST_INPUT - inputs  # rounding may add to it
-    least = np.maximum(sizes.max(1) / 32766, sizes.sum(1, np.float64) / most)
+    for_largest, for_sum = sizes.max(1) / 32766, sizes.sum(1, np.float64) / most
+    least = np.maximum(for_largest, for_sum)
     units = np.maximum(least, 1e-15).astype(np.float32)[:, None]
     integers = np.rint(panels / units).astype(np.int16).reshape(count, -1, 2, CHANNELS // 2, outputs)
     pairs = np.stack([integers[:, :, 0], integers[:, :, 1]], -1).view(np.int32).reshape(count, -1, outputs)

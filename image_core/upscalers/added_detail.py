@@ -59,7 +59,8 @@ def make_guide(source: ImageArray, restored: ImageArray, noisiness: float = 0.0)
     """Return what the model is given, at the source's size: restored chroma and partly restored luma, in 16 bits."""
     small = to_host(resample_bicubic(with_depth(restored, np.uint16), (len(source), source.shape[1])))
     share = SOURCE_LUMA * (1 - noisiness)  # a model takes coarse grain for texture
-    return round_to_16_bits(small + share * compute_luma(with_depth(source, np.uint16) - small)[..., None])
+    removed_luma = compute_luma(with_depth(source, np.uint16) - small)[..., None]
+    return round_to_16_bits(small + share * removed_luma)
 
 
 def weigh_detail(

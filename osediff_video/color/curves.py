@@ -72,7 +72,8 @@ def apply_curves(image: ImageArray, curves: Curves, dimming: float = 1.0) -> NDA
     changes = np.stack([curves.map_levels(undimmed, channel) - undimmed for channel in range(3)], 1)
     table = np.rint(65535 * (levels[:, None] + dimming * changes).clip(0, 1)).astype(np.uint16)
     if image.dtype == np.uint8:
-        return np.asarray(cv2.LUT(image, table[None]), np.uint16)
+        corrected = cv2.LUT(image, table[None])
+        return np.asarray(corrected, np.uint16)
     result = np.empty(image.shape, np.uint16)
     for rows in strips(*image.shape[:2]):
         for channel in range(3):

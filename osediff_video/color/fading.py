@@ -81,7 +81,8 @@ class Tones:
 
     def stretch(self, colors: Values) -> Values:
         """Return colours with this picture's black at 0 and its white at 1."""
-        stretched: Values = (colors - self.black) / np.maximum(self.white - self.black, 1e-3)
+        span = np.maximum(self.white - self.black, 1e-3)
+        stretched: Values = (colors - self.black) / span
         return np.clip(stretched, 1e-3, 1, out=stretched)
 
 
@@ -213,7 +214,8 @@ def fit_gamma(stretched: Values, limit: float) -> Values:
     for _ in range(3):
         colors = stretched**gamma
         grey = colors.mean(1)
-        weights = grey * (1 - grey) * np.exp(-np.square(np.ptp(colors, axis=1) / NEAR_GREY)) + 1e-9
+        saturation = np.ptp(colors, axis=1) / NEAR_GREY
+        weights = grey * (1 - grey) * np.exp(-np.square(saturation)) + 1e-9
         logarithms = np.log(np.average(colors, 0, weights).clip(0.01, 0.99))
         gamma = (gamma * logarithms[1] / logarithms).clip(1 / limit, limit)
     red, _, blue = gamma.tolist()

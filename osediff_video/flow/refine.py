@@ -53,7 +53,8 @@ def halve_plane(plane: Values) -> Values:
 
 def pin_overlays(flow: Flow, own: Values, other: Values) -> Flow:
     """Return the flow with 0 where no motion fits clearly better: a pan would drag subtitles and logos along."""
-    gain = blur(np.abs(warp(other, flow) - own) - np.abs(other - own), 1, 1).compute()
+    moved_error, still_error = np.abs(warp(other, flow) - own), np.abs(other - own)
+    gain = blur(moved_error - still_error, 1, 1).compute()
     return flow * (2 - gain / OVERLAY_GAIN).clip(0, 1)[..., None]
 
 

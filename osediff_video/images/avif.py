@@ -39,7 +39,8 @@ def read_deep_avif(data: bytes, loaded: Image.Image) -> tuple[Deep, Plane | None
     except av.FFmpegError, LookupError, ValueError:
         return None
     color = np.vstack(rows)[: loaded.height, : loaded.width]
-    error = color[::4, ::4] / 257 - np.asarray(loaded.convert("RGB"))[::4, ::4]
+    expected = np.asarray(loaded.convert("RGB"))[::4, ::4]
+    error = color[::4, ::4] / 257 - expected
     if np.abs(error).mean() > MAX_MEAN_ERROR:
         return None
     alpha = rescale(np.asarray(loaded.getchannel("A")), 255) if loaded.has_transparency_data else None

@@ -24,7 +24,8 @@ def extend_colors(image: ImageArray, alpha: Plane | None) -> ImageArray:
         return image
     weight = alpha.astype(np.float32)[..., None] / np.float32(np.iinfo(alpha.dtype).max)
     filled = np.rint(filled_from(image.astype(np.float32) * weight, weight))
-    return cast(ImageArray, np.where(alpha[..., None] > 0, image, filled.astype(image.dtype)))
+    is_visible = alpha[..., None] > 0
+    return cast(ImageArray, np.where(is_visible, image, filled.astype(image.dtype)))
 
 
 def cut_visible_part(image: ImageArray, alpha: Plane | None) -> ImageArray | None:
@@ -59,7 +60,9 @@ def hides_picture(image: ImageArray, alpha: Plane) -> bool:
 def filled_from(colors: NDArray[np.float32], weight: NDArray[np.float32]) -> NDArray[np.float32]:
     """Return colours without holes. colors: (H, W, 3), multiplied by `weight`, (H, W, 1)."""
     height, width = weight.shape[:2]
-    own: NDArray[np.float32] = np.divide(colors, np.maximum(weight, 1e-9), dtype=np.float32)
+    divisor = np.maximum(weight, 1e-9)
+    own: NDArray[np.float32] = np.divide(colors, divisor, dtype=np.float32)
+    del divisor
     if (weight > 0).all() or (height, width) == (1, 1):
         return own
     size = ((width + 1) // 2, (height + 1) // 2)
@@ -74,7 +77,9 @@ def unpremultiplied(color: NDArray[Any], alpha: NDArray[Any]) -> NDArray[Any]:
     """Divide (H, W, C) colours that were stored multiplied by their (H, W) alpha."""
     white = np.iinfo(color.dtype).max
     share = np.maximum(alpha, 1)[..., None].astype(np.float64) / white
-    return np.rint(np.minimum(color / share, white)).astype(color.dtype)
+    straight = color / share
+    straight = np.minimum(straight, white)
+    return np.rint(straight).astype(color.dtype)
 
 
 def fill_transparent(frame: Frame) -> Samples:

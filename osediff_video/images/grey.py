@@ -44,5 +44,7 @@ def keep_grey(source: ImageArray, result: ImageArray) -> ImageArray:
 def colored(image: ImageArray) -> NDArray[np.uint8]:
     """Return 1 where a pixel has colour, else 0; (H, W)."""
     red, green, blue = np.moveaxis(image, 2, 0)
-    spread = np.maximum(np.maximum(red, green), blue) - np.minimum(np.minimum(red, green), blue)
+    highest, lowest = np.maximum(red, green), np.minimum(red, green)
+    highest, lowest = np.maximum(highest, blue), np.minimum(lowest, blue)
+    spread = highest - lowest
     return cast(NDArray[np.uint8], (spread > NOISE * np.iinfo(image.dtype).max).view(np.uint8))

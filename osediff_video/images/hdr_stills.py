@@ -113,7 +113,8 @@ def to_srgb(image: ImageArray, color: ColorTags) -> ImageArray:
 def map_light(light: NDArray[Any], color: ColorTags) -> NDArray[Any]:
     """Return linear light of these colours as the signal of sRGB, from 0 to 1."""
     if color.transfer == HLG:  # the system gamma of 1.2 on a display of 1000 nits (ITU-R BT.2100)
-        light *= (light @ np.array([0.2627, 0.6780, 0.0593], np.float32))[..., None] ** 0.2 * (1000 / WHITE_NITS)
+        luma_weights = np.array([0.2627, 0.6780, 0.0593], np.float32)
+        light *= (light @ luma_weights)[..., None] ** 0.2 * (1000 / WHITE_NITS)
     gamut = np.linalg.solve(to_xyz(NARROW), to_xyz(WIDE.get(choose_primaries(color), NARROW)))
     light = np.maximum(light @ gamut.T.astype(np.float32), 0)
     if color.is_hdr:  # by the largest channel, which keeps the hue
@@ -141,5 +142,6 @@ def to_xyz(primaries: tuple[tuple[float, float], ...]) -> NDArray[np.float64]:
     """Return the matrix from linear RGB to CIE XYZ, with the white of D65."""
     points = np.array([(x / y, 1, (1 - x - y) / y) for x, y in (*primaries, D65)]).T
     columns = points[:, :3]
-    weights = np.linalg.solve(columns, points[:, 3])  # inside the product, mypy takes minutes over it
+    white = points[:, 3]
+    weights = np.linalg.solve(columns, white)
     return cast(NDArray[np.float64], columns * weights)

@@ -87,7 +87,9 @@ def parametric(codes: Floats, kind: int, numbers: list[float]) -> Floats:
     if kind < 3:
         return np.where(codes >= -b / a, np.maximum(a * codes + b, 0) ** gamma + c, c)
     d, (e, f) = numbers[4], numbers[5:7] if kind == 4 else (0.0, 0.0)
-    return np.where(codes >= d, np.maximum(a * codes + b, 0) ** gamma + e, c * codes + f)
+    base = np.maximum(a * codes + b, 0)
+    curved, linear = base**gamma + e, c * codes + f
+    return np.where(codes >= d, curved, linear)
 
 
 def encode_srgb(linear: NDArray[np.float32]) -> NDArray[np.float32]:

@@ -50,7 +50,8 @@ def is_srgb(icc: bytes) -> bool:
         moved = np.asarray(converted(Image.fromarray(grid), icc))
     except ValueError:
         return False
-    return bool(np.abs(moved.astype(int) - grid).max() <= SAME_LEVELS)
+    changes = moved.astype(int) - grid
+    return bool(np.abs(changes).max() <= SAME_LEVELS)
 
 
 def to_srgb(image: ImageArray, icc: bytes) -> ImageArray:

@@ -94,7 +94,8 @@ def restore_file(
         if file.alpha is not None:
             alpha = upscale_alpha(upscaler, file.alpha, (len(upscaled), upscaled.shape[1]))
             if hides_picture(file.image, file.alpha):  # what is visible still gets no fringe from it
-                upscaled = np.where(alpha[..., None] > 0, to_host(upscaled), to_host(upscale(file.image)[0]))
+                is_visible = alpha[..., None] > 0
+                upscaled = np.where(is_visible, to_host(upscaled), to_host(upscale(file.image)[0]))
         result = file.with_image(move(upscaled, device), alpha)
         is_generated = upscaler.generative or bool(upscaler.options.faces)
         text = describe(upscaler.identity, file.image.shape[0], size[0]) if record else None

@@ -128,7 +128,8 @@ def measure_distances(times: Seconds, others: Seconds) -> Seconds:
     """Return how far each time is from the nearest of the sorted others."""
     padded = np.concatenate([[-math.inf], others, [math.inf]])
     after = np.searchsorted(padded, times)
-    return np.minimum(times - padded[after - 1], padded[after] - times)
+    since_last, until_next = times - padded[after - 1], padded[after] - times
+    return np.minimum(since_last, until_next)
 
 
 def compare_times(plan: VideoPlan, times: Seconds, segments: Sequence[Segment]) -> Iterator[Gap]:

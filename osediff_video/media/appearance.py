@@ -133,7 +133,9 @@ def compare_cell_means(
     for pts, frame in after:
         if near := [values for time, values in known if abs(time - pts) <= reach]:
             found = levels(frame, cells)
-            errors.append(np.abs(found - np.clip(found, np.min(near, axis=0), np.max(near, axis=0))).mean(axis=0))
+            lowest, highest = np.min(near, axis=0), np.max(near, axis=0)
+            excess = found - np.clip(found, lowest, highest)
+            errors.append(np.abs(excess).mean(axis=0))
     if not errors:
         return None
     luma, *chroma = np.median(errors, axis=0) - (segment.change or 0)

@@ -84,9 +84,8 @@ class ColorConverter:
         pixels = converted.to_ndarray().copy()
         if not alpha:
             return cast(ImageArray, pixels), None
-        return cast(ImageArray, np.ascontiguousarray(pixels[..., :3])), cast(
-            Plane, np.ascontiguousarray(pixels[..., 3])
-        )
+        color, opacity = pixels[..., :3], pixels[..., 3]
+        return cast(ImageArray, np.ascontiguousarray(color)), cast(Plane, np.ascontiguousarray(opacity))
 
     def from_rgb(self, image: ImageArray, pix_fmt: str, alpha: Plane | None = None) -> VideoFrame:
         """Return a frame in the encoder's pixel format. image: (H, W, 3) RGB. alpha: (H, W) or None."""

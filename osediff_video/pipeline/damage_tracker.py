@@ -185,7 +185,8 @@ def adopt_changes(held: Controls, estimates: Sequence[Controls], usual: Controls
         return held
     differences = np.subtract(estimates, held)
     has_changed = (differences.min(0) > LEAST_CHANGE) | (differences.max(0) < -LEAST_CHANGE)
-    is_usual = np.abs(np.subtract(middle, usual or middle)) < LEAST_CHANGE
+    from_usual = np.subtract(middle, usual or middle)
+    is_usual = np.abs(from_usual) < LEAST_CHANGE
     changed = np.where(is_usual, usual or middle, middle)
     return Controls(*np.where(has_changed, changed, held).tolist())
 

@@ -94,8 +94,9 @@ class AnimationSource:
                     if self.end_s is not None and pts * MILLISECOND >= self.end_s:
                         break
                     if begun and number >= skip:
-                        alpha = np.ascontiguousarray(pixels[..., 3]) if self.info.alpha else None
-                        yield Frame(np.ascontiguousarray(pixels[..., :3]), pts, duration, alpha)
+                        color, opacity = pixels[..., :3], pixels[..., 3]
+                        alpha = np.ascontiguousarray(opacity) if self.info.alpha else None
+                        yield Frame(np.ascontiguousarray(color), pts, duration, alpha)
                     number += begun
                     pts += duration
             if not number:

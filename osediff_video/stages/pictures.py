@@ -102,7 +102,8 @@ def measure_change(before: list[Floats], after: list[Floats]) -> Change:
     luma = before[0] * gain
     pairs = zip([luma, *before[1:]], after, strict=True)
     differences = np.concatenate([cv2.absdiff(*pair).ravel() for pair in pairs])
-    energy = np.square(differences * (differences > CODEC_NOISE)).sum()
+    above_noise = differences * (differences > CODEC_NOISE)
+    energy = np.square(above_noise).sum()
     return Change(float(energy), float(differences.max()), has_moved(luma, after[0]))
 
 

@@ -20,7 +20,8 @@ class Orientation:
         if not (self.transpose or self.mirror_x or self.mirror_y):
             return image
         turned = np.swapaxes(image, 0, 1) if self.transpose else image
-        return cast(Pixels, np.ascontiguousarray(turned[:: -1 if self.mirror_y else 1, :: -1 if self.mirror_x else 1]))
+        mirrored = turned[:: -1 if self.mirror_y else 1, :: -1 if self.mirror_x else 1]
+        return cast(Pixels, np.ascontiguousarray(mirrored))
 
     def then(self, other: Orientation) -> Orientation:
         """Return the one turn that does this and then the other."""

@@ -68,7 +68,8 @@ def stripes(size: int, rng: Generator) -> Coverage:
     distance: NDArray[np.floating]
     if kind < 0.25:
         centre = rng.uniform(-size, size, 2)
-        distance = np.hypot(x - centre[0], y - centre[1])
+        right, down = x - centre[0], y - centre[1]
+        distance = np.hypot(right, down)
     else:
         distance = across + (bow * along**2 if kind < 0.55 else 0)
     period = LEAST_PERIOD_PX * (size / LEAST_PERIOD_PX) ** rng.random()
@@ -98,7 +99,9 @@ def turned(x: Grid, y: Grid, angle: float) -> tuple[Grid, Grid]:
 
 def bars(distance: Grid, period: float, width: float, rng: Generator) -> Coverage:
     """Paint where the distance, in pixels, is within half a width of a multiple of the period, somehow moved."""
-    slope = np.maximum(np.hypot(*np.gradient(distance)), 0.1)
+    gradient = np.gradient(distance)
+    slope = np.hypot(*gradient)
+    slope = np.maximum(slope, 0.1)
     offset = (distance + rng.uniform(0, period)) % period - period / 2
     # the distance to the edge in pixels, over one pixel of slope: the share of the pixel that is painted
     cover = np.clip((width / 2 - np.abs(offset)) / slope + 0.5, 0, 1)

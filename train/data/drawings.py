@@ -51,7 +51,8 @@ def ground(edge: int, rng: Generator, palette: list[Colour]) -> Canvas:
     if rng.random() < 0.5:
         second = first
     slope = np.linspace(0, 1, edge, dtype=np.float32)[:, None, None]
-    shaded = np.broadcast_to(first + slope * (second - first), (edge, edge, 3))
+    gradient = first + slope * (second - first)
+    shaded = np.broadcast_to(gradient, (edge, edge, 3))
     turned = np.rot90(shaded, int(rng.integers(4)))
     return np.ascontiguousarray(np.rint(turned).astype(np.uint8))
 

@@ -213,7 +213,8 @@ def middles(sources: Sources, config: DataConfig) -> list[tuple[Path, NDArray[np
         image = fit_image(image, config)
         height, width = (min(side, HELD_OUT_PX) // 8 * 8 for side in image.shape[:2])
         top, left = (image.shape[0] - height) // 2, (image.shape[1] - width) // 2
-        images.append((path, np.ascontiguousarray(image[top : top + height, left : left + width])))
+        middle = image[top : top + height, left : left + width]
+        images.append((path, np.ascontiguousarray(middle)))
     if not images:
         raise RecipeError(f"none of these {len(sources.images or sources.videos)} files can be used; the last: {last}")
     return images

@@ -83,9 +83,12 @@ def score_pans(results: list[Frames], pans: list[Pan]) -> VideoScores:
     scores = []
     for result, pan in zip(results, pans, strict=True):
         frames = result[inner].astype(np.float32)
-        flicker = np.std(frames[:-1, STEP_Y:, STEP_X:] - frames[1:, :-STEP_Y, :-STEP_X])
+        changes = frames[:-1, STEP_Y:, STEP_X:] - frames[1:, :-STEP_Y, :-STEP_X]
+        flicker = np.std(changes)
         detail = np.std(np.diff(frames, axis=2))
-        psnr = 10 * np.log10(255**2 / np.square(frames - pan.high[inner]).mean())
+        errors = frames - pan.high[inner]
+        peak_to_noise = 255**2 / np.square(errors).mean()
+        psnr = 10 * np.log10(peak_to_noise)
         scores.append((flicker, detail, psnr))
     return VideoScores(*np.mean(scores, 0).tolist())
 

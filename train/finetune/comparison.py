@@ -172,7 +172,9 @@ def score_results(results: Sequence[DeepClip], parts: Sequence[HeldOut], lpips: 
     scores: Scores = {"psnr": [], "ssim": []}
     for result, part in zip(results, parts, strict=True):
         made, truth = (frames * np.float32(255 / get_white(frames)) for frames in (result, part.high))
-        scores["psnr"].append(float(-10 * np.log10(np.mean(np.square(made - truth)) / 255**2 + 1e-10)))
+        squares = np.square(made - truth)
+        relative_error = np.mean(squares) / 255**2 + 1e-10
+        scores["psnr"].append(float(-10 * np.log10(relative_error)))
         scores["ssim"].append(ssim(luma(made[-1]), luma(truth[-1])))
         if lpips is not None:
             distance = lpips(to_tensor([result[-1]]), to_tensor([part.high[-1]]))
@@ -187,7 +189,8 @@ def draw_panels(panels: dict[str, ImageArray]) -> ImageArray:
     zoom = -(-LEAST_PANEL_PX // truth.shape[1])
     labelled = []
     for label, image in panels.items():
-        shown = np.rint(image * (255 / get_white(image) / white)).clip(0, 255).astype(np.uint8)
+        stretched = image * (255 / get_white(image) / white)
+        shown = np.rint(stretched).clip(0, 255).astype(np.uint8)
         panel = np.pad(shown.repeat(zoom, 0).repeat(zoom, 1), ((LABEL_PX, 2), (2, 2), (0, 0)))
         cv2.putText(panel, label, (6, LABEL_PX - 7), cv2.FONT_HERSHEY_SIMPLEX, 0.55, (255, 255, 255), 1, cv2.LINE_AA)
         labelled.append(panel)

@@ -9,6 +9,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 from numpy.random import Generator
+from numpy.typing import NDArray
 
 from image_core.options.controls import Controls
 from train.data.shots import damage, fragile, scenes
@@ -67,6 +68,12 @@ class Sample(NamedTuple):
     kind: str
 
 
+def measure_texture(photo: NDArray[np.uint8]) -> float:
+    curvature = cv2.Laplacian(photo[..., 1], cv2.CV_16S)
+    sizes = np.abs(curvature)
+    return float(np.median(sizes))
+
+
 def draw_scene(pool: ShotPool, rng: Generator) -> Frames:
     """Return sharp, clean frames."""
     kind = pick(SCENES, rng)
@@ -89,7 +96,7 @@ def draw_scene(pool: ShotPool, rng: Generator) -> Frames:
             image = graphic(photos[0], pool.fonts, rng)
         case _:
             candidates = photos if kind == "texture" else photos[:1]
-            photo = max(candidates, key=lambda one: float(np.median(np.abs(cv2.Laplacian(one[..., 1], cv2.CV_16S)))))
+            photo = max(candidates, key=measure_texture)
             scale = rng.uniform(0.6, 1.1)
             image = resized(photo, *(round(side * scale) for side in photo.shape[:2]))
     return scenes.filmed(scenes.to_yuv(image, rng.random() < 0.15), rng, 0.25, (2 * WIDTH, 2 * HEIGHT))
@@ -194,7 +201,8 @@ def mix_frames(back: Frames, front: Frames, cover: damage.Floats) -> Frames:
 def draw_subject(frames: Frames, rng: Generator) -> damage.Floats:
     """Return the mask of an ellipse or a box around some detail, with a sharp or a gradual edge."""
     height, width = frames.shape[1:3]
-    detail = cv2.blur(np.abs(cv2.Laplacian(frames[0, ..., 0], cv2.CV_32F)), (64, 64))
+    curvature = cv2.Laplacian(frames[0, ..., 0], cv2.CV_32F)
+    detail = cv2.blur(np.abs(curvature), (64, 64))
     places = rng.integers(30, (height - 30, width - 30), (3, 2))
     row, column = max(places, key=lambda place: detail[tuple(place)])
     radius = 40 * 3.5 ** rng.random()

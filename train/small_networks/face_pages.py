@@ -66,7 +66,8 @@ def draw_head(heads: Sequence[Values], rng: Generator) -> Values:
     one, other = (heads[number][:, :: rng.choice((1, -1))] for number in rng.integers(len(heads), size=2).tolist())
     inner = np.s_[HEAD_PX // 3 : -HEAD_PX // 3, HEAD_PX // 3 : -HEAD_PX // 3]
     other = other * (one[inner].mean((0, 1)) + 1) / (other[inner].mean((0, 1)) + 1)
-    return one + (rng.uniform(-0.3, 0.5) + 0.3 * waves(HEAD_PX, 4, 1, rng)).clip(0, 1) * (other - one)
+    share = (rng.uniform(-0.3, 0.5) + 0.3 * waves(HEAD_PX, 4, 1, rng)).clip(0, 1)
+    return one + share * (other - one)
 
 
 def relit(image: Values, rng: Generator) -> Values:

@@ -82,7 +82,13 @@ def crop_sample(aligned: Aligned, target: Floats, rng: Generator) -> Floats:
     for y, x in rng.integers(-2, most + 3, (rng.integers(1, 3), 2)).clip(0, most):
         scaled = (planes, 4, 4), (target, 2, 4), (shifts, 1, 1)
         crops.append([one[..., a * y : a * (y + rows), b * x : b * (x + columns)] for one, a, b in scaled])
-    return np.concatenate(max(crops, key=lambda crop: np.abs(crop[0][0, 1::2] - crop[1]).sum()), None)
+
+    def measure_error(crop: list[Floats]) -> float:
+        errors = crop[0][0, 1::2] - crop[1]
+        return float(np.abs(errors).sum())
+
+    hardest = max(crops, key=measure_error)
+    return np.concatenate(hardest, None)
 
 
 def join_samples(samples: Sequence[np.ndarray]) -> tuple[Aligned, Floats]:

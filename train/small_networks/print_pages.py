@@ -66,7 +66,9 @@ def draw_ground(images: Sequence[Path], rng: Generator) -> Bytes:
 def write_lines(page: Image.Image, marks: Image.Image, font: Path, rng: Generator) -> None:
     """Write a word, some lines or a page, mostly on a paper of their own, and mark them by their size."""
     dark = rng.integers(0, 110) + rng.integers(0, 40, 3)
-    paper, ink = (tuple(c.tolist()) for c in rng.permutation([dark, np.minimum(dark + rng.integers(70, 255), 255)]))
+    light = dark + rng.integers(70, 255)
+    light = np.minimum(light, 255)
+    paper, ink = (tuple(c.tolist()) for c in rng.permutation([dark, light]))
     pen, (left, top), size = ImageDraw.Draw(page), rng.uniform(-0.1, 0.5, 2) * PAGE_PX, 3 * 7 ** rng.random() ** 1.6
     lines, spacing, growth = [], rng.uniform(1.1, 2), rng.choice((1, rng.uniform(0.95, 1.2)))
     for _ in range(round(20 ** rng.random())):

@@ -238,7 +238,8 @@ def sprite(
     picture = clips[int(rng.integers(len(clips)))][0]
     top, left = (rng.integers(side - SPRITE_PX) for side in picture.shape[:2])
     texture, contrast = picture[top : top + SPRITE_PX, left : left + SPRITE_PX], rng.choice([0.15, 0.4, 1])
-    colour = (pick_colour(rng) if colour is None else colour) - contrast * np.array(cv2.mean(texture)[:3])
+    texture_colour = np.array(cv2.mean(texture)[:3])
+    colour = (pick_colour(rng) if colour is None else colour) - contrast * texture_colour
     angles, alpha = np.linspace(0, 2 * np.pi, 16, endpoint=False), np.zeros(texture.shape[:2], np.uint8)
     outline = np.column_stack([long * np.cos(angles), wide * np.sin(angles)]) * rng.uniform(0.88, 1.12, (16, 1))
     cv2.fillPoly(alpha, [(outline + SPRITE_PX / 2).astype(np.int32)], (255,), cv2.LINE_AA)
@@ -251,7 +252,8 @@ def paste(frame: Array, layer: Array) -> None:
     if width:
         part = np.s_[top : top + height, left : left + width]
         alpha = layer[part][..., 3] / np.float32(255)
-        frame[part] = cv2.blendLinear(cv2.cvtColor(layer[part], cv2.COLOR_BGRA2BGR), frame[part], alpha, 1 - alpha)
+        front, back = cv2.cvtColor(layer[part], cv2.COLOR_BGRA2BGR), frame[part]
+        frame[part] = cv2.blendLinear(front, back, alpha, 1 - alpha)
 
 
 def draw_overlay(frames: list[Array], rng: Generator) -> None:

@@ -60,12 +60,14 @@ class DamageEstimator:
         for convolution in self.convolutions:
             column, edge = convolution(patches.reshape(-1, *patches.shape[2:])), (convolution.side - 1) // 2
             inner = slice(edge, column.shape[1] - edge)  # what has seen no padding and no other patch
-            patches = np.maximum(column.reshape(len(patches), -1, *column.shape[1:])[:, inner, inner], 0)
+            patches = column.reshape(len(patches), -1, *column.shape[1:])[:, inner, inner]
+            patches = np.maximum(patches, 0)
             means.append(patches.mean((1, 2)))
         embeddings = np.maximum(self.layer("patch", np.log(np.hstack(means) + FLOOR) + 2), 0)
         scores = self.layer("attention", embeddings)  # blur shows in the sharpest patches, noise in the flattest
         weights = np.exp(scores - scores.max(0))
-        pooled = (embeddings.reshape(len(scores), HEADS, -1) * (weights / weights.sum(0))[..., None]).sum(0)
+        shares = (weights / weights.sum(0))[..., None]
+        pooled = (embeddings.reshape(len(scores), HEADS, -1) * shares).sum(0)
         return self.layer("amounts", np.maximum(self.layer("hidden", pooled.ravel()), 0))
 
     def layer(self, name: str, values: Floats) -> Floats:

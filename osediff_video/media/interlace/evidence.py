@@ -173,7 +173,8 @@ class Evidence:
         if number + 1 not in self.luma:
             return 0.0
         tff, bff = self.crossed(number)
-        least = np.minimum(np.minimum(tff, bff), self.misfit(number, number))
+        least = np.minimum(tff, bff)
+        least = np.minimum(least, self.misfit(number, number))
         return weighted_share(bff - tff, np.maximum(tff, bff) - least, least)
 
     @remembered
@@ -204,7 +205,9 @@ class Evidence:
             least = np.minimum(own, link)
             changes = [self.change(one, place ^ is_bff) for one in (number, number + 1) if one in self.luma]
             # a comb has four times the energy of the difference between its fields
-            motion = np.minimum.reduce([worst - least, 4 * np.maximum.reduce(changes), np.maximum(own, link)])
+            comb = 4 * np.maximum.reduce(changes)
+            most = np.maximum(own, link)
+            motion = np.minimum.reduce([worst - least, comb, most])
             side = weighted_share(link - own if place else own - link, motion, least)
             moves = sum(bool((change > LEAST_MOTION + least / 10).any()) for change in changes)
             leans.append(Lean(side, moves) if moves and (step or own is not worst) else Lean())
@@ -289,5 +292,8 @@ class Evidence:
 def weighted_share(part: Blocks, whole: Blocks, floor: Blocks) -> float:
     """Return the mean of part / whole, from -1 to 1, over the blocks in which `whole` stands out of `floor`."""
     moves = whole > LEAST_MOTION + floor / 4
-    weights = np.sqrt(np.minimum(whole[moves], 100 * LEAST_MOTION))  # a bright ticker does not outvote the picture
-    return float((weights * np.clip(part[moves] / whole[moves], -1, 1)).sum() / max(weights.sum(), 1))
+    part, whole = part[moves], whole[moves]
+    capped = np.minimum(whole, 100 * LEAST_MOTION)  # a bright ticker does not outvote the picture
+    weights = np.sqrt(capped)
+    shares = np.clip(part / whole, -1, 1)
+    return float((weights * shares).sum() / max(weights.sum(), 1))

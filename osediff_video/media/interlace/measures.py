@@ -106,7 +106,9 @@ def is_ticker(luma: Luma, frames: tuple[Luma, Luma], blocks: Mask, row: int) -> 
 
     def misfit_at(right: float) -> float:
         both = band.copy()
-        both[1::2] = (np.roll(band[1::2], math.floor(right), 1) + np.roll(band[1::2], math.ceil(right), 1)) / 2
+        field = band[1::2]
+        rounded_down, rounded_up = np.roll(field, math.floor(right), 1), np.roll(field, math.ceil(right), 1)
+        both[1::2] = (rounded_down + rounded_up) / 2
         return mean(np.diff(both, 2, 0))
 
     changes = {step: mean(np.roll(before, step, 1) - after) for step in range(-MOST_STEP, MOST_STEP + 1)}

@@ -30,14 +30,16 @@ def constant_rate(times_s: Sequence[float], stated: Fraction, tick_s: Fraction, 
     times, rounding_s = np.array(times_s), ROUNDING_TICKS * float(min(tick_s, COARSEST_TICK_S))
 
     def scatter_s(rate: Fraction) -> float:
-        return float(np.ptp(times - np.arange(len(times)) / float(rate)))
+        offsets = times - np.arange(len(times)) / float(rate)
+        return float(np.ptp(offsets))
 
     near = sorted((rate for rate in STANDARD_RATES if abs(rate / stated - 1) < 0.02), key=lambda r: abs(r - stated))
     rates = [stated, *near] if stated.denominator == 1 else [*near, stated]
     found = next((rate for rate in rates if len(times) > 2 and scatter_s(rate) <= rounding_s), None)
     steps = np.diff(times)[:, None]
     # 2.5 fields are the frames of a part whose pulldown was in the pictures
-    are_fields = (np.abs(steps - np.array([2, 2.5, 3]) * float(FIELD_S)).min(1) <= max(rounding_s, 1e-4)).all()
+    errors = steps - np.array([2, 2.5, 3]) * float(FIELD_S)
+    are_fields = (np.abs(errors).min(1) <= max(rounding_s, 1e-4)).all()
     is_pulled_down = pulldown and len(times) > 4 and are_fields and scatter_s(FILM) <= FIELD_S + rounding_s
     return found or (FILM if is_pulled_down else None)
 

@@ -50,4 +50,9 @@ class Detector:
                 break
             scale /= LEVEL_STEP
         best = cv2.dnn.NMSBoxes([row[:4].tolist() for row in rows], [row[14] for row in rows], MIN_SCORE, MAX_OVERLAP)
-        return [Face(rows[index][4:14:2] + 1j * rows[index][5:14:2], aspect, rows[index][14]) for index in best]
+        faces = []
+        for index in best:
+            row = rows[index]
+            x, y = row[4:14:2], row[5:14:2]
+            faces.append(Face(x + 1j * y, aspect, row[14]))
+        return faces

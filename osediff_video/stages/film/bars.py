@@ -73,5 +73,10 @@ def choose_bar(sizes: NDArray[np.int64], path_px: NDArray[np.float64]) -> int:
     if is_seen.sum() <= np.count_nonzero(sizes == 0):
         return 0
     sizes = sizes[is_seen]
-    in_frame, in_scene = (np.minimum(np.abs(np.diff(one)), 2).sum() for one in (sizes, sizes + path_px[is_seen]))
+
+    def measure_travel(places: NDArray[np.int64] | NDArray[np.float64]) -> float:
+        steps = np.abs(np.diff(places))
+        return float(np.minimum(steps, 2).sum())
+
+    in_frame, in_scene = measure_travel(sizes), measure_travel(sizes + path_px[is_seen])
     return int(np.median(sizes)) if in_frame <= in_scene else 0

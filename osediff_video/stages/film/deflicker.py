@@ -106,7 +106,8 @@ def list_polynomials(height: int, width: int) -> Floats:
         np.polynomial.legendre.legvander((2 * np.arange(side) + 1) / side - 1, DEGREE).T for side in (height, width)
     )
     pairs = [(y, x) for y in range(DEGREE + 1) for x in range(DEGREE + 1 - y)]
-    return np.array([np.outer(down[y], across[x]) for y, x in pairs], np.float32)
+    products = [np.outer(down[y], across[x]) for y, x in pairs]
+    return np.array(products, np.float32)
 
 
 def list_terms(small: Floats, plane: int) -> Floats:
@@ -154,7 +155,11 @@ def find_correction(window: Window[tuple[Exposure, Terms]], reach: int) -> Terms
     levels, small = steps.cumsum(0), window.items[own][0].small
     levels -= levels[own]
     # what each exposure would do to some samples of this picture
-    effects = np.hstack([np.einsum("ti,in->tn", levels[:, one], list_terms(small, one)[:, SPARSE]) for one in range(3)])
+    by_plane = []
+    for plane in range(3):
+        level, terms = levels[:, plane], list_terms(small, plane)[:, SPARSE]
+        by_plane.append(np.einsum("ti,in->tn", level, terms))
+    effects = np.hstack(by_plane)
 
     def measure(differences: NDArray[np.float64]) -> NDArray[np.float64]:
         return np.sqrt(3 * np.square(differences).mean(-1))
@@ -207,11 +212,14 @@ def compute_changes(window: Window[tuple[Exposure, Terms]], reach: int) -> list[
             luma += ((gain - tone + tone * luma) * luma + offset) / 256
             change = (gain - tone + tone * luma) * luma + offset
         limit = measure_range(series, own, max(4, window.count_pictures(NEAR * reach))) * np.float32(3)
-        changes.append(np.maximum(np.minimum(change, limit), -limit))
+        change = np.minimum(change, limit)
+        change = np.maximum(change, -limit)
+        changes.append(change)
     return changes
 
 
 def measure_range(series: Sequence[NDArray[np.uint8]], own: int, near: int) -> NDArray[np.uint8]:
     """Return how much each sample varies on its steadier side. Bars, subtitles and clipped highlights never flicker."""
     sides = [side for side in (series[max(0, own - near) : own + 1], series[own : own + near + 1]) if len(side) > near]
-    return reduce(np.minimum, (reduce(np.maximum, side) - reduce(np.minimum, side) for side in sides or [series]))
+    ranges = (reduce(np.maximum, side) - reduce(np.minimum, side) for side in sides or [series])
+    return reduce(np.minimum, ranges)

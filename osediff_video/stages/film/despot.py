@@ -134,7 +134,9 @@ def align_plate(window: Window[Plate], offset: int) -> list[Floats]:
     differences = [warp_blocks(plane, blocks(base.shape), base) for plane, base in pairs]
     level = np.maximum(own.planes[0], 0) + 16
     change, cells = (cv2.resize(one, flow.shape[1::-1]) for one in (differences[0], level))
-    ratios = cv2.medianBlur(cv2.convertScaleAbs(128 + 48 * np.log2(np.maximum(1 + change / cells, 0.2))), 25)
+    ratios = 1 + change / cells
+    ratios = np.maximum(ratios, 0.2)
+    ratios = cv2.medianBlur(cv2.convertScaleAbs(128 + 48 * np.log2(ratios)), 25)
     gain = np.exp2((128 - cv2.boxFilter(ratios, cv2.CV_32F, (5, 5))) / 48)
     differences[0] = (differences[0] + level) * cv2.resize(gain, level.shape[::-1]) - level
     return differences
@@ -200,7 +202,8 @@ def describe_spots(
     is_clear &= average(unwarped) > contrasts / 3  # else it is a caption over a pan
     if is_at_end:
         is_clear &= peaks[numbers] > contrasts / 3
-    margins = np.min([rows, columns, len(luma) - 1 - rows, luma.shape[1] - 1 - columns], 0)
+    to_edges = [rows, columns, len(luma) - 1 - rows, luma.shape[1] - 1 - columns]
+    margins = np.min(to_edges, 0)
     sizes = np.where(2 * margins > np.sqrt(areas), np.log(areas + 2) / 0.7, np.nan)  # unknown where the frame cuts it
     looks = np.stack([sizes, signs * np.log(contrasts) / 0.5, average(luma) / 25], 1)
     return Spots(labels, fills, numbers, (columns + 1j * rows) / np.hypot(*luma.shape), looks, is_clear)
@@ -214,8 +217,10 @@ def measure_outside(plane: Bytes, low: Bytes, high: Bytes, side: int = 3) -> Byt
 
 def sum_squares(plane: Bytes, rows: NDArray[Any], columns: NDArray[Any], radii: NDArray[Any]) -> NDArray[np.float64]:
     """Return the energy around each of some places."""
-    boxes = np.stack([rows - radii, rows + radii, columns - radii, columns + radii], 1).clip(0).astype(int).tolist()
-    return np.array([cv2.norm(plane[top:bottom, left:right], cv2.NORM_L2SQR) for top, bottom, left, right in boxes])
+    edges = [rows - radii, rows + radii, columns - radii, columns + radii]
+    boxes = np.stack(edges, 1).clip(0).astype(int).tolist()
+    energies = [cv2.norm(plane[top:bottom, left:right], cv2.NORM_L2SQR) for top, bottom, left, right in boxes]
+    return np.array(energies)
 
 
 def compute_changes(window: Window[Spots | None]) -> list[Floats]:
@@ -245,9 +250,11 @@ def is_moving(own: Spots, spot: int, others: dict[int, Spots]) -> bool:
     if any((np.abs(speeds.get(offset, [])) < 0.001).any() for offset in (-2, 2)):
         return True  # it blinks
     tried = np.concatenate([speeds.get(offset, []) for offset in (-1, 1)])[:, None]
-    strays = STRAY * np.minimum(np.abs(tried), 0.08) + 0.003
+    pace = np.abs(tried)
+    strays = STRAY * np.minimum(pace, 0.08) + 0.003
     found = np.sum([(np.abs((one - tried) * offset) < strays).any(1) for offset, one in speeds.items()], 0)
     # among many like spots, some line up by chance; what enters or leaves the frame shows little of its path
-    is_leaving = np.isnan(own.looks[spot, 0]) & (np.abs(tried[:, 0]) < FASTEST / 2)
+    is_slow = pace[:, 0] < FASTEST / 2
+    is_leaving = np.isnan(own.looks[spot, 0]) & is_slow
     needed = min(len(others), 2 + len(tried) // MANY) - is_leaving
     return bool((found >= needed).any())

@@ -20,7 +20,8 @@ def measure_swing(series: NDArray[np.float64]) -> NDArray[np.float64]:
     """Return how far each of (T, ...) both rises and falls. That is 0 for a fade, or a lamp that is switched on."""
     rise = (series - np.minimum.accumulate(series)).max(0)
     fall = (np.maximum.accumulate(series) - series).max(0)
-    return np.asarray(np.minimum(rise, fall))
+    swing = np.minimum(rise, fall)
+    return np.asarray(swing)
 
 
 def weigh_flicker(effects: NDArray[np.float64], samples: NDArray[np.float32], side: int) -> float:
@@ -29,7 +30,8 @@ def weigh_flicker(effects: NDArray[np.float64], samples: NDArray[np.float32], si
     samples: Y, U and V of a picture, (3, N). effects: what the light of each nearby picture does to them, (T, 3, N).
     side: lighting recurs, so it must show in so many pictures at both ends, unlike a flash.
     """
-    luma = np.maximum(samples[0], DARKEST)
+    luma = samples[0]
+    luma = np.maximum(luma, DARKEST)
     gains = effects[:, 0] / luma
     tints = effects[:, 1:] - gains[:, None] * samples[1:]  # a change of exposure scales chroma too
 

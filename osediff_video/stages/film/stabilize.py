@@ -129,7 +129,8 @@ class TrackCamera(Stage):
             return []
         path = trace_path(near)
         own = window.items[window.own].luma
-        moved = move_plane(own, move_view(view, path[abs(path).sum(1).argmax()]), cv2.INTER_LINEAR)
+        farthest = path[abs(path).sum(1).argmax()]
+        moved = move_plane(own, move_view(view, farthest), cv2.INTER_LINEAR)
         return find_overlays([step.luma for step in near.items], own, moved)
 
     def add_zoom(self, window: Window[Framing]) -> tuple[View, list[Overlay]]:
@@ -238,6 +239,8 @@ def move_plane(plane: NDArray[Any], view: View, interpolation: int = cv2.INTER_C
         [turn.real, -turn.imag * ratio, shift.real * down * ratio],
         [turn.imag / ratio, turn.real, shift.imag * down],
     ]
-    flags, size = interpolation | cv2.WARP_INVERSE_MAP, plane[inner].shape[1::-1]
-    result[inner] = cv2.warpAffine(plane[inner], np.array(matrix), size, None, flags, cv2.BORDER_REPLICATE)
+    picture = plane[inner]
+    flags, size = interpolation | cv2.WARP_INVERSE_MAP, picture.shape[1::-1]
+    moved = cv2.warpAffine(picture, np.array(matrix), size, None, flags, cv2.BORDER_REPLICATE)
+    result[inner] = moved
     return result

@@ -65,7 +65,8 @@ def read_texture(frame: Frame) -> Texture:
 def track_camera(previous: Texture, own: Texture, following: Texture, view: View) -> Track | None:
     """Return the motion of the background between the view's bars; None where that is unsure."""
     scale = np.divide(view.size, own.structure.shape)[::-1]
-    corners = choose_corners(own.structure, np.divide(view.bars, scale[0]))
+    bars = np.divide(view.bars, scale[0])
+    corners = choose_corners(own.structure, bars)
     if len(corners) < LEAST_POINTS:
         return None
     columns, rows = (corners * scale / 2).astype(int).T
@@ -131,7 +132,8 @@ def try_pairs(points: Points, moves: Points, trust: NDArray[np.float64]) -> NDAr
     first = np.arange(TRIALS) * len(points) // TRIALS
     second = (first + len(points) * 2 // 5) % len(points)
     turns = (moves[:, first] - moves[:, second]) / (points[first] - points[second])
-    expected = moves[:, first, None] + turns[..., None] * (points - points[first, None])
+    offsets = points - points[first, None]
+    expected = moves[:, first, None] + turns[..., None] * offsets
     errors = np.abs(moves[:, None] - expected).mean(0)
     support = (trust / (1 + np.square(errors / TOLERANCE))).sum(1)
     return errors[support.argmax()]

@@ -173,7 +173,9 @@ def choose_fit_samples(height: int, width: int) -> tuple[NDArray[np.intp], NDArr
     """Return the flat indices of evenly spread samples, and of their `TAPS`."""
     numbers = np.arange(FIT_SAMPLES)
     rows, columns = numbers * height // FIT_SAMPLES, (numbers * 0.618034 % 1 * width).astype(np.intp)
-    near_rows, near_columns = (rows + TAPS[:, :1]).clip(0, height - 1), (columns + TAPS[:, 1:]).clip(0, width - 1)
+    down, right = TAPS[:, :1], TAPS[:, 1:]
+    near_rows = (rows + down).clip(0, height - 1)
+    near_columns = (columns + right).clip(0, width - 1)
     return rows * width + columns, near_rows * width + near_columns
 
 
@@ -190,7 +192,8 @@ def filter_tiles(tiles: Floats) -> Floats:
     """Drop single objects from the deviations of tiles, and keep bars from lowering those beside them."""
     ranked = np.sort(tiles, None)
     picture = ranked[ranked >= ranked[len(ranked) * 9 // 10] / 3]
-    return np.maximum(cv2.medianBlur(tiles, 5), picture[len(picture) * 11 // 20])
+    usual = picture[len(picture) * 11 // 20]
+    return np.maximum(cv2.medianBlur(tiles, 5), usual)
 
 
 def smooth_plane(plane: Floats) -> Floats:

@@ -65,6 +65,8 @@ def find_shifts(first: Array, second: Array) -> list[Array]:
         x, y = cv2.minMaxLoc(surface[1:-1, 1:-1])[3]
         peak = surface[y : y + 3, x : x + 3]
         offset = np.average(get_positions(3, 3).reshape(-1, 2), 0, peak.clip(1e-6).ravel())
-        shifts.append(np.column_stack([np.eye(2), offset + np.subtract((x, y), np.array(first.shape[::-1]) // 2)]))
+        centre = np.array(first.shape[::-1]) // 2
+        shift = offset + np.subtract((x, y), centre)
+        shifts.append(np.column_stack([np.eye(2), shift]))
         peak[:] = 0
     return shifts

@@ -59,7 +59,9 @@ def find_lost(pair: Pair) -> Lost:
 
 def find_overlays(pair: Pair) -> Array:
     """Return the weight of edges that stand still while the camera moves."""
-    in_front = cv2.dilate(cv2.blur(np.minimum(pair.first[..., 3], pair.second[..., 3]), (3, 3)), np.ones((7, 9)))
+    first, second = pair.first[..., 3], pair.second[..., 3]
+    in_front = np.minimum(first, second)
+    in_front = cv2.dilate(cv2.blur(in_front, (3, 3)), np.ones((7, 9)))
     in_front = cv2.morphologyEx(in_front, cv2.MORPH_CLOSE, np.ones((1, 25)))  # letters that move onto others hide it
     strength = np.minimum(cv2.dilate(pair.still, np.ones((3, 3))), in_front).astype(np.float32)
     strength *= double_image(compute_l1_norm(pair.forward.camera)) > 1.5  # else it is the scene, beside a large object

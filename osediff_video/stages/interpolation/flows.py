@@ -97,14 +97,16 @@ def drop_doubtful_matches(pair: Pair) -> Pair:
     starts, motions, scores = pair.matches
     start, end = (tuple((points // CELL_PX).astype(int).T[::-1]) for points in (starts, starts + motions))
     errors = motions - pair.forward.matched[start], motions + pair.backward.matched[end]
-    cost = np.minimum(measure_isolated_cost(pair.forward)[start], measure_isolated_cost(pair.backward)[end])
+    start_cost, end_cost = measure_isolated_cost(pair.forward)[start], measure_isolated_cost(pair.backward)[end]
+    cost = np.minimum(start_cost, end_cost)
     kept = np.linalg.norm(errors, axis=2).min(0) < AGREEING_PX + scores * np.square(cost / USUAL_COST)
     return pair._replace(matches=Matches(starts[kept], motions[kept], scores[kept]))
 
 
 def measure_isolated_cost(flows: Flows) -> Array:
     """Return how badly the flow fits each cell, where the background fits around it: at a ball, not along a body."""
-    return np.maximum(flows.evidence[..., 2] - 2 * cv2.blur(flows.evidence[..., 3], (13, 13)), 0)
+    excess = flows.evidence[..., 2] - 2 * cv2.blur(flows.evidence[..., 3], (13, 13))
+    return np.maximum(excess, 0)
 
 
 def make_pyramid(y: Array, u: Array, v: Array) -> Pyramid:

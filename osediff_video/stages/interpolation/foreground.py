@@ -64,7 +64,8 @@ def match_foreground(own: Array, other: Array, cost: Array) -> Matches:
     a, b = cut_patches(own, starts), cut_patches(other, ends)
     weights = np.rint(a[..., 3:] / a[..., 3:].max(1, keepdims=True) * (6, 12, 12, 0) + (0, 0, 0, 1))
     weights, a, b = (one.reshape(len(one), -1) for one in (weights, a, b))
-    errors = np.hstack([weights, -2 * weights * a]) @ np.hstack([b * b, b]).T
+    own_terms, other_terms = np.hstack([weights, -2 * weights * a]), np.hstack([b * b, b])
+    errors = own_terms @ other_terms.T
     errors += (weights * a * a).sum(1)[:, None]
     errors *= (4 / weights.sum(1))[:, None]
     distances = measure_length(*map(np.subtract.outer, *(2 * one.T.astype(np.float32) for one in (starts, ends))))

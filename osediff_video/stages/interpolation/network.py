@@ -68,7 +68,8 @@ class Network:
         fields = np.stack([cv2.merge(list(motion)) for motion in motions])
         seen = extract_layer_features(pair.first, pair.second, pair.still, fields, time)
         outputs, spread = self.unet("refiner", seen, hidden)[1], measure_disagreement(found)
-        corrected = motions.repeat(2, 0) + outputs[: 4 * MOTIONS].reshape(-1, 2, height, width) * spread
+        corrections = outputs[: 4 * MOTIONS].reshape(-1, 2, height, width)
+        corrected = motions.repeat(2, 0) + corrections * spread
         logits = np.empty((LAYERS, 2 * height, 2 * width), np.float32)
         for place in range(4):
             logits[:, place // 2 :: 2, place % 2 :: 2] = outputs[4 * MOTIONS + place :: 4]
@@ -102,7 +103,8 @@ def load_network() -> Network:
 
 def pool_image(image: Array) -> Array:
     rows = image[::2] + image[1::2]
-    return (rows[:, ::2] + rows[:, 1::2]) / 4
+    left, right = rows[:, ::2], rows[:, 1::2]
+    return (left + right) / 4
 
 
 def add_enlarged(image: Array, small: Array) -> None:
@@ -113,6 +115,7 @@ def add_enlarged(image: Array, small: Array) -> None:
 def softmax(logits: Array) -> Array:
     """Turn (..., C, h, w) into shares of the C channels, in place. None is 0, or slow for being subnormal."""
     logits -= logits.max(-3, keepdims=True)
-    np.exp(np.maximum(logits, -20, out=logits), out=logits)
+    np.maximum(logits, -20, out=logits)
+    np.exp(logits, out=logits)
     logits /= logits.sum(-3, keepdims=True)
     return logits

@@ -36,8 +36,10 @@ def measure_noise(ends: tuple[Array, Array], offsets: Array, unit: float) -> flo
     for plane, offset in zip(ends, offsets, strict=True):
         windows = sliding_window_view(plane if plane.ndim == 2 else plane[..., 1], (PATCH_PX, PATCH_PX))
         last = np.subtract(windows.shape[:2], 1)
-        y, x = np.rint(np.rint(shares * last) + offset[::-1, cells[0], cells[1]].T).clip(0, last).astype(int).T
-        patches = np.ascontiguousarray(windows[y, x].T)  # NumPy is slow along short axes
+        corners = np.rint(shares * last) + offset[::-1, cells[0], cells[1]].T
+        y, x = np.rint(corners).clip(0, last).astype(int).T
+        patches = windows[y, x].T
+        patches = np.ascontiguousarray(patches)  # NumPy is slow along short axes
         patches -= patches.mean(0)
         fine.append(patches - patches.mean(1, keepdims=True))
     first, second, difference = (np.square(one).mean((0, 1)) / unit**2 for one in (*fine, fine[0] - fine[1]))

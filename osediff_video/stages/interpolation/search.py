@@ -47,15 +47,21 @@ def match_with_numpy(own: Array, other: Array, prior: Array, jumps: Array) -> Ar
     (_, rows, columns), own = jumps.shape, own.astype(np.int16)
     costs, totals = np.zeros((2, rows, columns, SIDE**2), np.int16)
     for number, (y, x) in enumerate(np.ndindex(SIDE, SIDE)):
-        cells = np.minimum(abs(own - other[:, y : y + 2 * rows, x : x + 2 * columns]).sum(0), LIMIT)
+        shifted = other[:, y : y + 2 * rows, x : x + 2 * columns]
+        mismatch = abs(own - shifted).sum(0)
+        cells = np.minimum(mismatch, LIMIT)
         costs[..., number] = cells.reshape(rows, 2, columns, 2).sum((1, 3)) // 2 + prior[y, x]
     for axis, is_back in np.ndindex(2, 2):
         arrays = costs, totals, np.roll(jumps[1 - axis], -is_back, axis)[..., None]
         path = np.zeros_like(costs.take(0, axis))
-        for cost, total, jump in zip(*(one.swapaxes(0, axis)[:: 1 - 2 * is_back] for one in arrays), strict=True):
+        in_order = [one.swapaxes(0, axis)[:: 1 - 2 * is_back] for one in arrays]
+        for cost, total, jump in zip(*in_order, strict=True):
             padded = np.pad(path, ((0,), (SIDE,)), constant_values=255)
-            near = np.min([padded[:, SIDE + shift :][:, : SIDE**2] for shift in (-SIDE, -1, 1, SIDE)], 0)
-            path = np.minimum(cost + np.minimum(np.minimum(path, jump), near + STEP), 255)
+            neighbours = [padded[:, SIDE + shift :][:, : SIDE**2] for shift in (-SIDE, -1, 1, SIDE)]
+            stepped = np.min(neighbours, 0) + STEP
+            cheapest = np.minimum(path, jump)
+            cheapest = np.minimum(cheapest, stepped)
+            path = np.minimum(cost + cheapest, 255)
             total += path
             path -= path.min(1, keepdims=True)
     return totals.argmin(2)

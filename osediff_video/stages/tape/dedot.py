@@ -96,7 +96,9 @@ def filter_frame(two_periods: Sequence[Entry], place: int) -> Frame:
         mean = sum_weighted([one.yuv[index] for one in period], [1 / PERIOD] * PERIOD).compute(planes.bit_depth)
         distance = average_cells(cv2.absdiff(own, mean), planes)
         change = average_cells(reduce(cv2.max, (one.changes[index] for one in two_periods[PERIOD:])), planes)
-        change -= np.minimum(change, np.quantile(change[::4, ::4], 0.25)) / 2  # the largest of four doubles the noise
+        sampled = change[::4, ::4]
+        noise = np.quantile(sampled, 0.25)
+        change -= np.minimum(change, noise) / 2  # the largest of four doubles the noise
         weight = still * ramp(distance / (change + 0.1), PERIODIC)
         filtered.append(((read_plane(mean) - own) * stretch(weight, own.shape) + own).compute(planes.bit_depth))
     y, u, v = filtered

@@ -119,7 +119,8 @@ def measure_energy(detail: Floats, size: Sequence[int]) -> Floats:
 def cross_fade(between: Between) -> list[list[Floats]]:
     """Return flow right, flow down and share of each anchor, and of the frame itself if it has regions."""
     (before, after), way = between.matches, between.way
-    found = np.minimum(before.confidence + after.confidence, 1)
+    found = before.confidence + after.confidence
+    found = np.minimum(found, 1)
     later = found * way * after.confidence / (way * after.confidence + (1 - way) * before.confidence + 1e-6)
     shares = [(before.flow, found - later), (after.flow, later)]
     if between.regions:

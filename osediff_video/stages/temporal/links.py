@@ -136,12 +136,16 @@ def choose_grid(source: tuple[int, int], output: tuple[int, int]) -> tuple[int, 
 
 def rate_flow(flow: Flow, own: View, other: View) -> Link:
     """Return the link for a flow from `own` to `other`."""
-    luma_error = np.abs(warp(other.fine, resize_flow(flow, *own.fine.shape)) - own.fine)
+    luma_error = warp(other.fine, resize_flow(flow, *own.fine.shape)) - own.fine
+    luma_error = np.abs(luma_error)
     warped = warp(other.coarse, flow, cv2.INTER_LINEAR)
     u_error, v_error, _ = cv2.split(cv2.absdiff(warped, own.coarse))
-    error = np.maximum(resize_plane(luma_error, u_error.shape), np.maximum(u_error, v_error))
+    luma_error = resize_plane(luma_error, u_error.shape)
+    chroma_error = np.maximum(u_error, v_error)
+    error = np.maximum(luma_error, chroma_error)
     # the lower contrast of the two, or an object that appears would excuse its own error
-    contrast = np.minimum(warped[..., 2], own.coarse[..., 2])
+    other_contrast, own_contrast = warped[..., 2], own.coarse[..., 2]
+    contrast = np.minimum(other_contrast, own_contrast)
     tolerance = TOLERANCE + TOLERANCE_PER_CONTRAST * contrast
     agreement = (1 - np.square(smooth(error, ERROR_PX) / tolerance)).clip(0, 1)
     inside = cv2.remap(np.ones_like(error), get_positions(*error.shape) + flow, None, cv2.INTER_LINEAR)

@@ -39,7 +39,9 @@ def smooth_color_stats(frames: Iterable[Frame]) -> Iterator[Frame]:
         known = np.stack([stats for _, stats in recent])
         weight = np.exp(-((np.abs(known - current).max((1, 2)) / SAME_STATS) ** 2) / 2)
         mean, deviation = np.tensordot(weight / weight.sum(), known, 1)
-        gain = np.where(current[1] > 0, deviation / np.maximum(current[1], 1e-6), 1)
+        own_deviation = current[1]
+        ratio = deviation / np.maximum(own_deviation, 1e-6)
+        gain = np.where(own_deviation > 0, ratio, 1)
         yield frame.with_side(ColorStats(tuple(mean - current[0]), tuple(gain)))
 
 

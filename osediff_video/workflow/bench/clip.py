@@ -21,7 +21,8 @@ def picture(number: int, height: int = HEIGHT, width: int = WIDTH) -> ImageArray
     rows, columns = (axis.astype(np.float32) for axis in np.ogrid[0:height, 0:width])
     waves = np.stack([np.sin((columns + 3 * number) / (5 + 2 * c)) * np.cos(rows / (7 + c)) for c in range(3)], -1)
     grain = np.random.default_rng(number).normal(0, 4, waves.shape)
-    return np.clip(128 + 90 * waves + grain, 0, 255).astype(np.uint8)
+    levels = 128 + 90 * waves + grain
+    return np.clip(levels, 0, 255).astype(np.uint8)
 
 
 def write_clip(target: Path, frames: int = FRAMES, height: int = HEIGHT, width: int = WIDTH) -> Path:

@@ -184,6 +184,7 @@ def read_network(folder: Path, name: str, threads: int | None = None) -> Enlarge
         given.substract_mean_normalize([], [1 / 255] * 3)
         extractor.input("data", given)
         values = np.array(extractor.extract("output")[1]).transpose(1, 2, 0)
-        return np.clip(np.rint(values * 255), 0, 255).astype(np.uint8)
+        values = np.rint(values * 255)
+        return np.clip(values, 0, 255).astype(np.uint8)
 
     return enlarge

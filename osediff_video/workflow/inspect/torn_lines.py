@@ -76,7 +76,8 @@ def find_displaced(luma: Values) -> NDArray[np.bool]:
         return np.asarray((np.roll(detail[FIELDS:], shift, 1) * detail[:-FIELDS]).sum(1))
 
     best = np.max([correlate(shift) for shift in SHIFTS_PX], 0)
-    return np.asarray((best > LEAST_FIT) & (best > correlate(0) + LEAST_GAIN))
+    is_displaced = (best > LEAST_FIT) & (best > correlate(0) + LEAST_GAIN)
+    return np.asarray(is_displaced)
 
 
 def find_grey(yuv: Values) -> NDArray[np.bool]:

@@ -83,7 +83,8 @@ def extract_detail(image: Values) -> Values:
 
 def compute_gradient(image: Values) -> Values:
     vertical, horizontal = np.gradient(compute_luma(image))
-    return np.asarray(np.hypot(vertical, horizontal))
+    magnitude = np.hypot(vertical, horizontal)
+    return np.asarray(magnitude)
 
 
 def correlate(first: Values, second: Values) -> float:

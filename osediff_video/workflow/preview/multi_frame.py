@@ -61,7 +61,8 @@ def fuse_burst(frames: Sequence[ImageArray], at: int, height: int, width: int) -
         lacking = sum(spread(find_missing(averaged, look), look, estimate.shape) for look in looks)
         estimate += lacking / weight
         np.clip(estimate, 0, 255, out=estimate)
-    result = plain + (estimate - initial)[..., None] * np.float32(peak(plain) / 255)
+    detail = (estimate - initial)[..., None]
+    result = plain + detail * np.float32(peak(plain) / 255)
     return np.rint(result).clip(0, peak(plain)).astype(plain.dtype), len(looks)
 
 

@@ -64,7 +64,8 @@ class PanSamples(Dataset[Pan]):
         blurred = blur(scene.astype(np.float32) / np.float32(255), draw_lens(flaws.blur_px, rng))
         views = [blurred[top : top + self.side, left : left + self.side] for left, top in places + reach]
         frames = record_views(views, flaws, is_video, rng)
-        controls = np.array(choose_controls(flaws, frames[-1], is_video, rng), np.float32)
+        chosen = choose_controls(flaws, frames[-1], is_video, rng)
+        controls = np.array(chosen, np.float32)
         truth = scene[reach:-reach, reach:-reach]
         return Pan(*(torch.tensor(part) for part in (truth, frames, places, controls)))
 

@@ -197,7 +197,12 @@ def sharpen(signal: Signal, rng: Generator, vertical: bool = True) -> None:
     """Apply an unsharp mask, as cameras and editors do."""
     across, amount = 0.7 * 3.2 ** rng.random(), 0.3 * 6 ** rng.random()
     blurred = gaussian(across, across * rng.choice([1, rng.uniform(0, 1)]) if vertical else 0)
-    signal.filter(lambda plane: plane + np.float32(amount) * (plane - blurred(plane)))
+
+    def add_detail(plane: Floats) -> Floats:
+        detail = plane - blurred(plane)
+        return plane + np.float32(amount) * detail
+
+    signal.filter(add_detail)
 
 
 def record_on_tape(signal: Signal, rng: Generator, noisy: bool) -> None:
@@ -257,11 +262,12 @@ def scaler(old: int, new: int, kind: str) -> Floats:
     """Return the matrix that resizes a column. FFmpeg's scaler would round, and OpenCV's does not filter."""
     stretch = 1 if kind == "aliased" else max(1, old / new)
     x = np.abs(np.arange(old) + 0.5 - (np.arange(new)[:, None] + 0.5) * old / new) / stretch
-    weights = {
-        "bicubic": np.where(x < 1, (1.4 * x - 2.4) * x**2 + 1, -0.6 * (x - 1) * (x - 2) ** 2 * (x < 2)),
-        "lanczos": np.sinc(x) * np.sinc(x / 3) * (x < 3),
-        "area": np.clip((0.5 - x) * stretch + 0.5, 0, 1),
-    }.get(kind, np.maximum(1 - x, 0))
+    inner, outer = (1.4 * x - 2.4) * x**2 + 1, -0.6 * (x - 1) * (x - 2) ** 2 * (x < 2)
+    bicubic = np.where(x < 1, inner, outer)
+    lanczos = np.sinc(x) * np.sinc(x / 3) * (x < 3)
+    area = np.clip((0.5 - x) * stretch + 0.5, 0, 1)
+    linear = np.maximum(1 - x, 0)
+    weights = {"bicubic": bicubic, "lanczos": lanczos, "area": area}.get(kind, linear)
     return np.asarray(weights / weights.sum(1, keepdims=True), np.float32)
 
 

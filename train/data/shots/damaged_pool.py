@@ -61,7 +61,8 @@ class DamagedPool(ShotPool):
         doubled = np.stack([resized(frame, 2 * size[0], 2 * size[1]) for frame in frames])
         low, controls = damaged(doubled, rng, grain, direct_share)
         if grain is not None:
-            frames[..., 0] = np.rint(frames[..., 0] + each(grain, resizer(HEIGHT, WIDTH, "lanczos"))).clip(0, 255)
+            grainy = frames[..., 0] + each(grain, resizer(HEIGHT, WIDTH, "lanczos"))
+            frames[..., 0] = np.rint(grainy).clip(0, 255)
         return frames, low, controls, not (keeps_grain or keeps_blur)
 
     def sharp_scene(self, rng: Generator) -> Frames:

@@ -96,7 +96,12 @@ def draw_region(image: NDArray[np.uint8], side: int, rng: Generator) -> Region:
     """Draw a square, preferring detail. It may begin at any pixel, since a job's scale may be any number."""
     corners = rng.integers(np.array(image.shape[:2]) - side + 1, size=(rng.integers(1, 3), 2))
     regions = [(slice(top, top + side), slice(left, left + side)) for top, left in corners]
-    return max(regions, key=lambda region: np.diff(image[region][::2, ::2, 1].astype(np.int16)).std())
+
+    def measure_detail(region: Region) -> float:
+        green = image[region][::2, ::2, 1].astype(np.int16)
+        return float(np.diff(green).std())
+
+    return max(regions, key=measure_detail)
 
 
 def find_inside(flow: Values) -> NDArray[np.bool_]:

@@ -86,7 +86,8 @@ def with_points(frames: Frames, rng: Generator) -> tuple[Frames, Mask]:
     moved = np.stack(
         [cv2.warpAffine(image, view, (WIDTH, HEIGHT), None, cv2.INTER_CUBIC, cv2.BORDER_REFLECT) for view in views]
     )
-    return np.rint(moved[..., :3]).clip(0, 255).astype(np.uint8), moved[..., 3] > 3
+    colour, brightness = moved[..., :3], moved[..., 3]
+    return np.rint(colour).clip(0, 255).astype(np.uint8), brightness > 3
 
 
 def faded(frames: Frames, contrast: float, rng: Generator) -> Frames:
@@ -127,7 +128,8 @@ def with_pixel_art(frames: Frames, rng: Generator) -> tuple[Frames, Mask]:
             moved = np.roll(layer, (time * velocity).astype(int), (0, 1))
             np.copyto(frame, moved, where=moved[..., 3:] > 0)
     art = art.repeat(2, 1).repeat(2, 2)
-    return np.where(art[..., 3:], art[..., :3], frames), art[..., 3] > 0
+    colour, alpha = art[..., :3], art[..., 3:]
+    return np.where(alpha, colour, frames), art[..., 3] > 0
 
 
 def draw_pattern(image: NDArray[np.uint8], rng: Generator) -> NDArray[np.uint8]:
@@ -145,7 +147,9 @@ def draw_pattern(image: NDArray[np.uint8], rng: Generator) -> NDArray[np.uint8]:
             pattern = colours[(ramp > BAYER[y % 4, x % 4]).astype(int)]
         case 2:
             step = rng.uniform(16, 80)
-            pattern = np.dstack([step * np.floor(image[..., 0] / step + BAYER[y % 4, x % 4]), image[..., 1:]])
+            levels = image[..., 0] / step + BAYER[y % 4, x % 4]
+            dithered = step * np.floor(levels)
+            pattern = np.dstack([dithered, image[..., 1:]])
         case _:
             side, run = rng.choice([4, 8, 8, 16]), rng.choice([1, 1, 2, 4], 2)
             pattern = colours[rng.integers(4, size=(side, side))[y % side // run[0], x % side // run[1]]]

@@ -53,8 +53,10 @@ class FragilePool(ShotPool):
         if kind == "pixel art":
             low, controls = lightly_damaged(frames, "area", 0.3 * is_damaged, rng)
             # an estimator takes hard pixels for halos or noise
-            controls = Controls(*np.maximum(controls, rng.random(4) * (1, 0.3, 1, 1) * (rng.random(4) < 0.5)))
-            frames = np.where(mask[..., None], softened(frames), frames)
+            mistaken = rng.random(4) * (1, 0.3, 1, 1) * (rng.random(4) < 0.5)
+            controls = Controls(*np.maximum(controls, mistaken))
+            is_art = mask[..., None]
+            frames = np.where(is_art, softened(frames), frames)
         elif is_damaged and rng.random() < (0.5 if kind == "objects" else 0.15):
             low, controls = damaged(frames, rng)
         else:

@@ -69,7 +69,8 @@ def told(shot: Shot, controls: NDArray[np.float32]) -> NDArray[np.float32]:
     """Return the controls with a `denoise` of 0 for a shot whose ground truth is grainy or soft, and for no other."""
     assert shot.controls is not None
     denoise = 0 if keeps_grain(shot.is_measurable, shot.controls[0]) else max(controls[0], LEAST_DENOISE)
-    return np.array([denoise, *controls[1:]], np.float32)
+    others = controls[1:]
+    return np.array([denoise, *others], np.float32)
 
 
 def keeps_grain(is_measurable: bool, noise: float) -> bool:
@@ -127,8 +128,12 @@ def tracked_crop(
         left, top = corner * scale
         return array[:, top : top + side * scale, left : left + side * scale]
 
+    def measure_detail(corner: NDArray[np.int64]) -> float:
+        crop = cut(sources[0][times[0]], corner).astype(np.int16)
+        return float(np.diff(crop).std())
+
     candidates = rng.integers(0, limit + 1, (rng.integers(1, 3), 2))
-    place = max(candidates, key=lambda corner: np.diff(cut(sources[0][times[0]], corner).astype(np.int16)).std())
+    place = max(candidates, key=measure_detail)
     crops, corner = [], place // grid * grid
     for before, time in zip((times[0], *times), times, strict=False):
         field, sign = shot.flow[max(before, time)], int(time - before)

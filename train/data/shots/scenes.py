@@ -41,7 +41,9 @@ def filmed(
     velocity, turn, zoom = rng.normal(0, speed, 2), rng.normal(0, 0.03 * speed), rng.normal(0, 0.001 * speed)
     shake = rng.normal(0, speed * rng.choice([0.0, 0.25]), (FRAMES, 2)).cumsum(0)
     size = np.array(image.shape[1::-1])
-    centre = np.rint(size / 2 + rng.uniform(-0.4, 0.4, 2) * np.maximum(size - view_px, 0))
+    room = np.maximum(size - view_px, 0)
+    centre = size / 2 + rng.uniform(-0.4, 0.4, 2) * room
+    centre = np.rint(centre)
     frames = []
     for number, time in enumerate(np.arange(FRAMES) - FRAMES // 2):
         view = cv2.getRotationMatrix2D(tuple(centre), turn * time, 1 + zoom * time)
@@ -95,7 +97,9 @@ def with_edits(frames: Frames, fonts: Sequence[Path], rng: Generator) -> Frames:
         frames[:, :bar] = frames[:, -bar:] = BLACK
     if rng.random() < 0.12:
         layer = subtitle(HEIGHT, WIDTH, fonts, rng)
-        text, cover = to_yuv(layer[..., :3].copy()), np.divide(layer[..., 3], 255, dtype=np.float32)
+        text = to_yuv(layer[..., :3].copy())
+        alpha = layer[..., 3]
+        cover = np.divide(alpha, 255, dtype=np.float32)
         for number in range(max(0, int(rng.integers(-FRAMES, FRAMES))), FRAMES):
             frames[number] = mixed(frames[number], text, cover)
     if rng.random() < 0.05:

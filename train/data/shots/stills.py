@@ -102,7 +102,9 @@ def cut_view(image: Rgb, scale: float, rng: Generator) -> Rgb:
     angle = rng.uniform(-45, 45) if rng.random() < 0.4 else 0.0
     side = round(SIDE_PX / scale)
     size = np.array(image.shape[1::-1])
-    centre = np.rint(size / 2 + rng.uniform(-0.5, 0.5, 2) * np.maximum(size - side, 0))
+    room = np.maximum(size - side, 0)
+    centre = size / 2 + rng.uniform(-0.5, 0.5, 2) * room
+    centre = np.rint(centre)
     matrix = cv2.getRotationMatrix2D(tuple(centre), angle, 1)
     matrix[:, 2] += side // 2 - centre
     view = cv2.warpAffine(image, matrix, (side, side), flags=cv2.INTER_CUBIC, borderMode=cv2.BORDER_REFLECT)

@@ -68,7 +68,8 @@ def extract_band(luma: Plane) -> Plane:
 def measure_mismatch(high: Plane, low: Plane) -> float:
     """Return the mean squared difference of two lumas' bands at equal contrast: 0 if they agree, 2 if unrelated."""
     first, second = (band / (band.std() + 0.01) for band in map(extract_band, (high, low)))
-    return float(np.mean(np.square(first - second)))
+    squares = np.square(first - second)
+    return float(np.mean(squares))
 
 
 def judge_match(high: Plane, low: Plane) -> Match:

@@ -135,7 +135,8 @@ def list_starts(high: View, low: View) -> Iterator[tuple[Edges, bool]]:
     in_high, in_low = (np.array([[part.start, part.stop] for part in bound_mask(view.mask)]) for view in (high, low))
     if not (high.mask.all() and low.mask.all()):  # the pictures within the borders may be the same
         steps = np.diff(in_high) / np.diff(in_low)
-        places = WHOLE * np.array(low.mask.shape)[:, None] - in_low[:, :1]
+        low_size = np.array(low.mask.shape)[:, None]
+        places = WHOLE * low_size - in_low[:, :1]
         yield (in_high[:, :1] + steps * places) / np.array(high.mask.shape)[:, None], True
     if (edges := match_features(high, low)) is not None:
         yield edges, False
@@ -149,7 +150,9 @@ def bound_mask(mask: Plane) -> Window:
 def overlay_views(high: View, low: View, edges: Edges) -> tuple[Plane, Plane]:
     """Return the part that both show, on the source's grid."""
     size = np.array(low.luma.shape)
-    warped = high.resize(*np.rint(size / np.diff(edges)[:, 0]).astype(int)).warp(edges, low.luma.shape)
+    spans = np.diff(edges)[:, 0]
+    whole_size = np.rint(size / spans).astype(int)
+    warped = high.resize(*whole_size).warp(edges, low.luma.shape)
     shared = bound_mask(warped.mask * low.mask)
     if min(low.luma[shared].shape) < LEAST_PX // 2:
         return warped.luma, low.luma

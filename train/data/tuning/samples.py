@@ -121,7 +121,8 @@ def extend_clip(frames: DeepClip, count: int) -> DeepClip:
 
 def turn_clip(frames: DeepClip, rng: Generator) -> DeepClip:
     turned = np.rot90(frames, int(rng.integers(4)), (1, 2))
-    return np.ascontiguousarray(turned[:, :, :: rng.choice((1, -1))])
+    mirrored = turned[:, :, :: rng.choice((1, -1))]
+    return np.ascontiguousarray(mirrored)
 
 
 def upscale_clip(low: DeepClip, high: DeepClip) -> Tensor:

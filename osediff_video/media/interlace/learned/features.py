@@ -58,20 +58,23 @@ def extract_with_numpy(aligned: Aligned) -> Features:
     above, below, taps = lines[1:-2], lines[2:-1], np.empty((TAPS, *base.shape), np.float32)
     middle = np.pad(above + below, ((0, 0), (1, 1)), "edge") / 2
     taps[12], taps[13] = middle[:, 1:-1] - base, (below - above) / 2
-    taps[14], taps[15] = (lines[:-3] + lines[3:]) / 2 - middle[:, 1:-1], (middle[:, 2:] - middle[:, :-2]) / 2
+    taps[14] = (lines[:-3] + lines[3:]) / 2 - middle[:, 1:-1]
+    taps[15] = (middle[:, 2:] - middle[:, :-2]) / 2
     contrast = smooth_cells(measure_cells(above - base) + measure_cells(below - base)) + np.float32(LEAST_CONTRAST)
     changes = [measure_cells(one) for one in (missing[1] - missing[2], own[1] - own[0], own[2] - own[0])]
     trusts = [rate_trust(change, contrast) for change in changes]
     taps[:2] = (missing[1:3] - base) * trusts[0].repeat(CELL_PX, 1)
     for number in range(4):  # the error of each warp is known on the field's own lines
         errors = np.pad(own[3 + number] - own[0], ((0, 1), (0, 0)), "edge")
-        sizes, mean = measure_cells(errors), (errors[:-1] + errors[1:]) / 2
+        sizes = measure_cells(errors)
+        error_above, error_below = errors[:-1], errors[1:]
+        mean = (error_above + error_below) / 2
         trusts.append(rate_trust((sizes[:-1] + sizes[1:]) / 2, contrast))
         trust = trusts[-1].repeat(CELL_PX, 1)
         np.multiply(missing[3 + number] - base - mean, trust, out=taps[2 + number])
         np.multiply(mean, trust, out=taps[6 + number])
         if number < 2:
-            np.multiply(errors[1:] - mean, trust, out=taps[10 + number])
+            np.multiply(error_below - mean, trust, out=taps[10 + number])
     # two triangle waves tell how near a neighbour's own lines come to the missing ones, and from which side
     turns = np.concatenate([aligned.shifts, aligned.shifts + 0.5]) / 2
     cells = [*trusts, contrast / (contrast + 12), *(2 * np.abs(turns - np.rint(turns))).repeat(2, 1)]

@@ -57,7 +57,8 @@ class FieldNetworks:
             aligned = align_fields(own, neighbours, motions, is_bottom)
             lines = predict_in_bands(self.networks[name], aligned, SHAPES[name].reach)[:: -1 if is_bottom else 1]
             missing = planes[0][not is_bottom :: 2]
-            missing[:] = np.rint(lines[: len(missing), : missing.shape[1]] * unit).clip(0, 2**bits - 1)
+            lines = lines[: len(missing), : missing.shape[1]] * unit
+            missing[:] = np.rint(lines).clip(0, 2**bits - 1)
 
 
 def pad_plane(plane: NDArray[Any], size: NDArray[np.int64]) -> NDArray[Any]:

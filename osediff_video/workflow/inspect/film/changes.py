@@ -124,7 +124,8 @@ def measure_move(backward: Floats, forward: Floats) -> Move:
     velocity = np.median(forward - backward, axis=0) / 2
     jerks = (forward + backward) / 2
     jerk = np.median(jerks, axis=0)
-    return Move(complex(*velocity), complex(*jerk), float(np.median(np.linalg.norm(jerks - jerk, axis=1))))
+    deviations = np.linalg.norm(jerks - jerk, axis=1)
+    return Move(complex(*velocity), complex(*jerk), float(np.median(deviations)))
 
 
 def match_pictures(picture: ImageArray, other: ImageArray) -> Floats:
@@ -160,7 +161,8 @@ def find_spots(picture: Floats, first: Floats, second: Floats) -> NDArray[np.uin
     mismatch = cv2.blur(np.abs(first - second), near.shape)
     # warping softens fine detail, so a spot must also stand out from the texture under it
     texture = cv2.morphologyEx((first + second) / 2, cv2.MORPH_GRADIENT, np.ones((5, 5), np.uint8))
-    least = np.maximum(SPOT_CONTRAST, np.maximum(3 * mismatch, 1.5 * texture))
+    least = np.maximum(3 * mismatch, 1.5 * texture)
+    least = np.maximum(SPOT_CONTRAST, least)
     is_bright = picture > cv2.dilate(np.maximum(first, second), near) + least
     is_dark = picture < cv2.erode(np.minimum(first, second), near) - least
     return np.dstack([is_bright, is_dark]).astype(np.uint8)

@@ -49,7 +49,8 @@ def measure_look(image: ImageArray) -> Look:
 
 
 def measure_colors(image: ImageArray) -> float:
-    pixels = np.ascontiguousarray(image[::4, ::4])
+    sampled = image[::4, ::4]
+    pixels = np.ascontiguousarray(sampled)
     luma = read_luma(pixels).reshape(-1, 1).astype(np.float64)
     chroma = pixels.reshape(-1, 3).astype(np.float64) - luma
     terms = (luma / 255) ** np.arange(4)
