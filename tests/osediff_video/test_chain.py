@@ -5,6 +5,7 @@ import subprocess
 import sys
 
 import numpy as np
+import psutil
 import pytest
 from click.testing import CliRunner
 
@@ -15,7 +16,7 @@ from osediff_video.chain import build_pipeline
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import plan_video
 from tests.support.media_files import packets
-from tests.support.ray_nodes import ENVIRONMENT, PATIENCE_S, finished, wait_until
+from tests.support.ray_nodes import ENVIRONMENT, PATIENCE_S, finished, wait_until, words_of
 from tests.support.seedvr2_files import write_seedvr2
 from tests.support.tiny_successors import write_adcsr, write_pisa_sr
 
@@ -128,9 +129,17 @@ def killed_and_resumed(target, words):
     return in_one_run(target, words)
 
 
+def describe_children(process):
+    return " ".join(words_of(child) for child in psutil.Process(process.pid).children())
+
+
 def by_workers(target, words):
     process = started(target, [*words, "--workers", "2"])
-    assert process.wait(PATIENCE_S) == 0, target.with_suffix(".log").read_text()
+    process.log = target.with_suffix(".log")
+    wait_until(lambda: "/raylet/raylet " in describe_children(process), process)
+    children = describe_children(process)
+    assert process.wait(PATIENCE_S) == 0, process.log.read_text()
+    assert "dashboard.py" not in children  # it starts first, and would query cloud metadata services
     return packets(target, "video")
 
 

@@ -17,7 +17,14 @@ import psutil
 ROOT = Path(__file__).parent.parent.parent
 ENVIRONMENT = {**os.environ, "PYTHONPATH": str(ROOT), "RAY_USAGE_STATS_ENABLED": "0", "PYTHONUNBUFFERED": "1"}
 ENVIRONMENT |= {"RAY_AUTH_MODE": "token", "RAY_AUTH_TOKEN": "0123456789abcdef" * 4, "OMP_NUM_THREADS": "1"}
-RAY = [sys.executable, "-m", "ray.scripts.scripts"]
+START_RAY = """
+from ray.scripts.scripts import main
+from osediff_video.workflow.cluster.ray_workers import without_api_server
+
+with without_api_server():
+    main()
+"""
+RAY = [sys.executable, "-c", START_RAY]
 WORDS = ["--scale", "2", "--temporal", "off", "--codec", "ffv1", "--device", "cpu"]
 STORE_BYTES = 80 << 20
 """Of each node; Ray takes no less than 75 MiB."""

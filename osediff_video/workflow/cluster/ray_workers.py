@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Self
+from unittest.mock import patch
 
 import ray
 from ray.exceptions import RayActorError, RayError, RayTaskError
@@ -36,6 +37,15 @@ CHUNK_S = 60.0
 
 MOST_DEATHS = 3
 """Workers that die on a machine one after another before any has done anything."""
+
+
+def without_api_server() -> contextlib.AbstractContextManager[object]:
+    """Keep Ray from starting its API server, for which it has no option.
+
+    Without the dashboard, that process only gathers usage statistics. It queries the metadata services of cloud
+    providers even where those statistics are disabled.
+    """
+    return patch("ray._private.node.Node.start_api_server")
 
 
 @dataclass
@@ -107,14 +117,15 @@ class WorkerPool:
                     ray.init(address=self.settings.cluster, **quiet)
             else:
                 store = max(STORE_BYTES, 2 * (self.settings.workers or 1) * AHEAD * CHUNK_BYTES)
-                ray.init(
-                    address="local",  # or Ray joins a cluster that runs on this machine
-                    num_cpus=self.settings.workers,
-                    include_dashboard=False,
-                    object_store_memory=store,
-                    _node_ip_address="127.0.0.1",
-                    **quiet,
-                )
+                with without_api_server():
+                    ray.init(
+                        address="local",  # or Ray joins a cluster that runs on this machine
+                        num_cpus=self.settings.workers,
+                        include_dashboard=False,
+                        object_store_memory=store,
+                        _node_ip_address="127.0.0.1",
+                        **quiet,
+                    )
         except (ConnectionError, RuntimeError, ValueError, RayError, TimeoutError) as error:
             where = "this machine" if self.settings.cluster is None else self.settings.cluster
             raise OutputError(
