@@ -17,8 +17,14 @@ from tests.support.media_files import read, read_times, write_video
 
 pytestmark = pytest.mark.integration
 
-FRAMES = 130  # two segments
+FRAMES = 32  # two segments
+SEGMENT_FRAMES = 24
 NEEDS_RAY = [pytest.mark.slow, pytest.mark.skipif(not find_spec("ray"), reason="the extra cluster is not installed")]
+
+
+def write_source(path, frames=FRAMES, step=2560):
+    """Write a video whose low frame rate gives the shortest segments."""
+    return write_video(path, [step * number for number in range(frames)], size=(24, 32), codec="ffv1", rate=5)
 
 
 @pytest.fixture(params=[pytest.param(name, marks=NEEDS_RAY * (name == "workers")) for name in FRONT_ENDS])
@@ -26,7 +32,7 @@ def name(request, tmp_path, monkeypatch):
     (tmp_path / "start" / "Family").mkdir(parents=True)
     (tmp_path / "start" / "out").mkdir()
     monkeypatch.chdir(tmp_path / "start")
-    write_video(SOURCE, [512 * number for number in range(FRAMES)], size=(24, 32), codec="ffv1")
+    write_source(SOURCE)
     return request.param
 
 
@@ -100,7 +106,7 @@ def test_another_recording_of_the_same_name_replaces_no_partial_result(make, tar
     SOURCE.write_bytes(cut_off(SOURCE.read_bytes()))
     assert not make()
     made = identify(target)
-    write_video(SOURCE, [1024 * number for number in range(FRAMES)], size=(24, 32), codec="ffv1")
+    write_source(SOURCE, step=5120)
     assert not make()
     assert identify(target) == made
 
@@ -154,7 +160,7 @@ def test_a_foreign_file_stays_or_moves_aside(name, make, target):
 @pytest.mark.parametrize("is_put_back", [True, False])
 def test_no_result_mixes_two_versions_of_a_source(make, target, is_put_back, monkeypatch, tmp_path):
     original = SOURCE.read_bytes()
-    other = write_video(tmp_path / "other.mkv", [512 * number for number in range(110)], size=(24, 32), codec="ffv1")
+    other = write_source(tmp_path / "other.mkv", frames=27)
     add = Job.add
 
     def add_and_change(job, segment):
@@ -164,7 +170,7 @@ def test_no_result_mixes_two_versions_of_a_source(make, target, is_put_back, mon
     with monkeypatch.context() as patch:
         patch.setattr(Job, "add", add_and_change)
         assert not make()
-    assert not target.exists() and unfinished_frames(target) == 100
+    assert not target.exists() and unfinished_frames(target) == SEGMENT_FRAMES
     if is_put_back:
         SOURCE.write_bytes(original)
     assert make()
