@@ -28,6 +28,7 @@ from tests.support.train_recipes import tiny_sd21, write_images
 from train.demo.base import write_base
 from train.export import export_run
 from train.finetune import finetune
+from train.finetune.settings import LEAST_CROP_PX
 from train.loop import run
 
 pytestmark = [pytest.mark.integration, pytest.mark.skipif(sys.platform != "linux", reason="reads Linux's ACLs")]
@@ -95,9 +96,10 @@ def export_sd21(work, out, get):
         export_run(work / "run", recipe, out / name)
 
 
-def fine_tune(work, out, _):
+def fine_tune(work, out, get):
+    get("monkeypatch").setattr("train.finetune.settings.IMAGE_CROP_PX", LEAST_CROP_PX)
     high, low = write_pairs(work, count=2)
-    install_bundle(finetune(high, out / "tuned", low=low, model="lite-x2-fast", minutes=0.001).bundle, out / "copy")
+    install_bundle(finetune(high, out / "tuned", low=low, model="lite-x2-small", minutes=0.001).bundle, out / "copy")
 
 
 def write_demo_base(_work, out, _):

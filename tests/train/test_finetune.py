@@ -26,6 +26,7 @@ from tests.support.tiny_compact import write_clip
 from tests.support.training_runs import quiet
 from train.export import export_run
 from train.finetune import Comparison, finetune
+from train.finetune.settings import LEAST_CROP_PX
 from train.loop import run
 from train.settings.read import load_recipe
 from train.stages.tuning import load_start
@@ -49,6 +50,13 @@ def steps(monkeypatch):
         monkeypatch.setattr("train.finetune.api.FineTuning.fit_steps", lambda *_: count)
 
     return set_steps
+
+
+@pytest.fixture
+def small_crops(monkeypatch):
+    """Train on the smallest crops that `finetune` takes, for tests that do not ask what is learnt."""
+    for name in ("IMAGE_CROP_PX", "CLIP_CROP_PX"):
+        monkeypatch.setattr(f"train.finetune.settings.{name}", LEAST_CROP_PX)
 
 
 def command(*words, code=0):
@@ -116,6 +124,7 @@ def test_the_bundle_computes_what_was_trained(tmp_path, model, scale, controls):
         load_upscaler("mine", UpscaleOptions(scale, denoise=0.5))
 
 
+@pytest.mark.usefixtures("small_crops")
 def test_the_best_checkpoint_is_exported_and_no_gain_is_said_plainly(tmp_path, steps, monkeypatch):
     write_pairs(tmp_path)
     steps(4)
@@ -130,6 +139,7 @@ def test_the_best_checkpoint_is_exported_and_no_gain_is_said_plainly(tmp_path, s
     assert not card["held_out"]["helped"]
 
 
+@pytest.mark.usefixtures("small_crops")
 def test_a_video_without_pairs_gives_a_multi_frame_model_within_the_time(tmp_path):
     frames = [np.roll(draw_picture(number // 14), number, 1) for number in range(42)]
     write_clip(tmp_path / "film.mkv", [to_bytes(frame) for frame in frames])
@@ -140,6 +150,7 @@ def test_a_video_without_pairs_gives_a_multi_frame_model_within_the_time(tmp_pat
     assert not read_bundle(result.bundle).config.single_frame
 
 
+@pytest.mark.usefixtures("small_crops")
 def test_a_model_names_none_of_its_material_and_one_run_has_its_output(tmp_path, steps):
     (tmp_path / "Patients").mkdir()
     for number in range(3):
@@ -161,6 +172,7 @@ def test_a_model_names_none_of_its_material_and_one_run_has_its_output(tmp_path,
     assert re.search(r"\d images", read_bundle(bundle).config.card["data"])
 
 
+@pytest.mark.usefixtures("small_crops")
 def test_a_stopped_run_resumes_only_with_its_own_data_and_model(tmp_path, steps):
     write_pairs(tmp_path)
     (tmp_path / "other").mkdir()
@@ -221,6 +233,7 @@ def test_more_minutes_train_on_and_replace_the_own_result(tmp_path, steps):
     assert "exists already" in command(*words, 30, code=1)
 
 
+@pytest.mark.usefixtures("small_crops")
 def test_the_result_can_be_shown_and_installed(tmp_path, steps, monkeypatch):
     monkeypatch.setattr("image_core.models.catalogue.models_folder", lambda: tmp_path / "models")
     write_pairs(tmp_path)

@@ -48,7 +48,7 @@ def lite_runs(images, tmp_path_factory):
 @pytest.fixture(scope="module")
 def sd21_recipe(tiny_base, images, tmp_path_factory):
     folder = tmp_path_factory.mktemp("sd21")
-    return tiny_sd21(tiny_base, images, folder, "sd21.gradient_checkpointing=true", "loop.ema=0.9")
+    return tiny_sd21(tiny_base, images, folder, "sd21.gradient_checkpointing=true", "loop.ema=0.9", "loop.steps=2")
 
 
 def quiet(messages):
@@ -157,7 +157,7 @@ def test_the_full_model_becomes_a_bundle_and_the_published_layout(sd21_recipe, t
     pickle = export_run(tmp_path / "run", recipe, tmp_path / "mine.pkl", commit="abc")
     imported = import_official(tiny_base, pickle, tmp_path / "imported", merge=True)
     assert bundle.config.card["commit"] == "abc" and bundle.config.name == "mine"
-    assert torch.load(pickle, weights_only=True)["provenance"]["samples_seen"] == 8
+    assert torch.load(pickle, weights_only=True)["provenance"]["samples_seen"] == 4
     image, embedding = a_image(), Prompts(bundle)("a cat")
     trained = averaged(tmp_path / "run", build_sd21(recipe.sd21))
     with torch.no_grad():

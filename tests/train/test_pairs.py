@@ -1,5 +1,6 @@
 """Pairs are matched by name, checked before training, and cut in the same place at their own depth."""
 
+import functools
 import logging
 import re
 import shutil
@@ -232,18 +233,29 @@ def test_what_spoils_most_pairs_ends_the_run_with_its_cause(tmp_path):
         load_recipe(SHIPPED / "lite-x2-fast.toml", (f"data.low='{low}'",))
 
 
+@functools.cache
+def draw_scene(scene):
+    return draw_picture(scene)
+
+
 def film_frame(number):
     """Return a frame of scenes that pan in different directions."""
     scene = number // 20
-    return np.roll(draw_picture(scene), 2 * number * (-1) ** (scene // 2), scene % 2)
+    return np.roll(draw_scene(scene), 2 * number * (-1) ** (scene // 2), scene % 2)
 
 
-def write_videos(folder, numbers, rate=25, change=lambda frame: resize(frame, (60, 48), (3, 1, 126, 94))):
-    """Write 80 good frames, and a source of those with the given numbers."""
-    high = write_clip(folder / "good.mkv", [to_bytes(film_frame(number)) for number in range(20, 100)], rate=25)
+@pytest.fixture(scope="module")
+def good(tmp_path_factory):
+    """A video of 80 good frames."""
+    frames = [to_bytes(film_frame(number)) for number in range(20, 100)]
+    return write_clip(tmp_path_factory.mktemp("good") / "good.mkv", frames, rate=25)
+
+
+def write_source(folder, good, numbers, rate=25, change=lambda frame: resize(frame, (60, 48), (3, 1, 126, 94))):
+    """Write a source of the good frames with the given numbers, and describe the pair."""
     sources = [change(film_frame(20 + number)) for number in numbers]
     low = write_clip(folder / "poor.mp4", sources, codec="libx264", rate=rate)
-    return DataConfig(clips=str(high), low=str(low), holdout=0, frames=3, crop_px=64)
+    return DataConfig(clips=str(good), low=str(low), holdout=0, frames=3, crop_px=64)
 
 
 @pytest.mark.parametrize(
@@ -257,8 +269,8 @@ def write_videos(folder, numbers, rate=25, change=lambda frame: resize(frame, (6
         (range(3, 80), 26),
     ],
 )
-def test_videos_may_start_apart_or_be_sped_up(tmp_path, numbers, rate):
-    (source,) = open_sources(write_videos(tmp_path, numbers, rate)).training
+def test_videos_may_start_apart_or_be_sped_up(tmp_path, good, numbers, rate):
+    (source,) = open_sources(write_source(tmp_path, good, numbers, rate)).training
     assert source.offset == -numbers.start
     assert source.frames == range(max(0, numbers.start), min(80, numbers.stop))
     assert source.registration.columns.locate(0) == pytest.approx(3, abs=0.2)
@@ -275,14 +287,14 @@ def test_videos_may_start_apart_or_be_sped_up(tmp_path, numbers, rate):
         ({"numbers": range(80), "change": lambda frame: resize(0 * frame, (64, 48))}, "blank"),
     ],
 )
-def test_videos_with_other_frames_are_refused_with_the_cause(tmp_path, source, cause):
+def test_videos_with_other_frames_are_refused_with_the_cause(tmp_path, good, source, cause):
     with pytest.raises(RecipeError, match=rf"poor\.mp4.*{cause}"):
-        open_sources(write_videos(tmp_path, **source))
+        open_sources(write_source(tmp_path, good, **source))
 
 
-def test_most_videos_of_a_large_set_are_registered_when_they_are_read(tmp_path, monkeypatch):
+def test_most_videos_of_a_large_set_are_registered_when_they_are_read(tmp_path, good, monkeypatch):
     monkeypatch.setattr("train.data.tuning.pairing.CHECKED_PIXELS", 1)
-    data = write_videos(tmp_path, range(25, 80))
+    data = write_source(tmp_path, good, range(25, 80))
     for folder, video in (("high", data.clips), ("low", data.low)):
         (tmp_path / folder).mkdir()
         for name in "ab":
@@ -292,8 +304,8 @@ def test_most_videos_of_a_large_set_are_registered_when_they_are_read(tmp_path, 
     assert all(measure_shift(read_excerpt(unchecked, first, 3, 2)) < 0.15 for first in (0, 40))
 
 
-def test_a_replaced_shot_between_the_checked_places_is_not_trained_on(tmp_path):
-    (source,) = open_sources(write_videos(tmp_path, [*range(11), *range(200, 208), *range(19, 80)])).training
+def test_a_replaced_shot_between_the_checked_places_is_not_trained_on(tmp_path, good):
+    (source,) = open_sources(write_source(tmp_path, good, [*range(11), *range(200, 208), *range(19, 80)])).training
     with pytest.raises(RecipeError, match="parts that differ"):
         read_excerpt(source, 13, 3, 2)
 
@@ -329,7 +341,7 @@ def test_frames_of_one_scene_are_held_out_together(tmp_path):
 
 
 def test_of_one_video_a_whole_scene_is_held_out(tmp_path):
-    frames = [np.roll(draw_picture(np.digitize(number, [20, 38, 61, 80])), number, 1) for number in range(100)]
+    frames = [np.roll(draw_scene(np.digitize(number, [20, 38, 61, 80])), number, 1) for number in range(100)]
     video = write_clip(tmp_path / "film.mkv", [to_bytes(frame) for frame in frames])
     (scene,) = choose_held_out_frames(open_sources(DataConfig(clips=str(video), holdout=0)).training)
     assert scene.frames == range(38, 61)
