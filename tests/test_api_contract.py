@@ -120,7 +120,7 @@ STOPPED = {
     ),
     "preview": lambda stop: osediff_video.preview("in.mkv", ".", model="none", at_s=0, progress=stop),
     "restore": lambda stop: osediff_video.restore("in.mkv", "out", model="none", progress=stop),
-    "restore a photograph": lambda stop: osediff_video.restore("in.png", "out", model="auto", progress=stop),
+    "restore a photograph": lambda stop: osediff_video.restore("in.png", "out", model="fast", progress=stop),
     "Restorer": restore_one,
     "Runner": lambda stop: Runner(listener=Forward(stop)).run_all([Task(Path("in.mkv"), Path("o.mkv"), model="none")]),
 }

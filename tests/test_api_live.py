@@ -144,7 +144,8 @@ def test_all_received_frames_come_out_before_the_error_of_the_source(bound, erro
     assert np.array_equal(results, list(upscale_frames(frames, model="fast", max_delay_frames=bound)))
 
 
-def test_closing_does_not_wait_for_a_source_that_stalls():
+def test_closing_does_not_wait_for_a_source_that_stalls(monkeypatch):
+    monkeypatch.setattr("osediff_video.pipeline.analysis.ITERATOR_PATIENCE_S", 0.05)
     is_stalled = threading.Event()
     is_over = threading.Event()
 
@@ -156,7 +157,7 @@ def test_closing_does_not_wait_for_a_source_that_stalls():
 
     results = upscale_frames(camera(), model="none")
     next(results)
-    while not is_stalled.wait(0.5):  # the chain reads ahead, until the source stalls
+    while not is_stalled.wait(0.2):  # the chain reads ahead, until the source stalls
         next(results)
     results.close()
     assert is_stalled.is_set()

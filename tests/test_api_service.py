@@ -197,7 +197,7 @@ def test_the_example_serves_several_threads_at_once():
         Image.fromarray(sample_image(number, 32, 48)).save(file, "PNG")
     requests = [(2 + number % 3, file.getvalue()) for number, file in enumerate(files)]
     with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server, ThreadPoolExecutor(4) as clients:
-        threading.Thread(target=server.serve_forever).start()
+        threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01}).start()
         try:
             answers = list(clients.map(lambda request: post(*request), requests))
             refusal = post(2, b"text")

@@ -38,9 +38,9 @@ def list_names(folder="."):
     return sorted(path.name for path in Path(folder).iterdir() if not path.name.startswith("."))
 
 
-def remux(target, add=lambda _: (), **options):
+def remux(target, add=lambda _: (), frames=FRAMES, **options):
     """Write a video with further streams. add: returns their packets."""
-    with av.open(str(write_video(Path(".plain.mp4"), FRAMES))) as plain, av.open(target, "w", **options) as output:
+    with av.open(str(write_video(Path(".plain.mp4"), frames))) as plain, av.open(target, "w", **options) as output:
         video = output.add_stream_from_template(plain.streams.video[0], opaque=True)
         others = list(add(output))
         for packet in plain.demux(video=0):
@@ -118,7 +118,9 @@ def write_sphere(mapping, stereo_mode):
     pose = Box(b"prhd", bytes(4) + struct.pack(">3i", 90 << 16, -10 << 16, 0))
     sphere = Box(b"sv3d", pack_boxes([Box(b"svhd", bytes(5)), Box(b"proj", pack_boxes([pose, mapping]))]))
     boxes = MovieMetadata(of_samples=[Box(b"st3d", stereo_mode.to_bytes(5)), sphere])
-    remux("sphere.mp4", lambda output: reserve_boxes(output, boxes) and (), options={"movflags": "+faststart"})
+    remux(
+        "sphere.mp4", lambda output: reserve_boxes(output, boxes) and (), FRAMES[:3], options={"movflags": "+faststart"}
+    )
     write_boxes(Path("sphere.mp4"), boxes)
     return Path("sphere.mp4")
 

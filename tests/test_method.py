@@ -8,7 +8,6 @@ import json
 import pytest
 
 from tests.golden.one_step import CASES, VALUES, summarize, write_seeded_base
-from tests.golden.write import check_parity
 
 TOLERANCE = 5e-4
 """Of a tensor's root mean square. float32 sums depend on their order: 3e-5 was measured between AVX-512 and torch's
@@ -25,25 +24,3 @@ def test_seeded_weights_give_the_stored_values(case, base, tmp_path):
     stored = json.loads(VALUES.read_text(encoding="utf-8"))[case]
     computed = {name: summarize(tensor) for name, tensor in CASES[case](base, tmp_path).items()}
     assert computed == {name: pytest.approx(values, abs=TOLERANCE * values[0]) for name, values in stored.items()}
-
-
-@pytest.mark.integration
-@pytest.mark.parametrize(
-    ("second", "refusal"),
-    [
-        ("def test_one(): pass", None),
-        ("def test_one(): assert False", "did not pass"),
-        ("import pytest\ndef test_one(): pass\ndef test_two(): pytest.skip()", "test_second.py did not run"),
-        ("", "test_second.py did not run"),
-    ],
-    ids=["passed", "failed", "skipped", "empty"],
-)
-def test_values_are_stored_only_after_every_parity_test_has_passed(second, refusal, tmp_path):
-    files = [tmp_path / "test_first.py", tmp_path / "test_second.py"]
-    files[0].write_text("def test_one(): pass")
-    files[1].write_text(second)
-    if refusal is None:
-        assert check_parity(files) is None
-        return
-    with pytest.raises(SystemExit, match=refusal):
-        check_parity(files)

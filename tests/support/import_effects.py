@@ -73,8 +73,11 @@ def read_settings():
 
 def main():
     paths = sorted(path for package in PACKAGES for path in (ROOT / package).rglob("*.py"))
+    gc.disable()  # collections take a fifth of the time of these imports
     for path in paths:
         import_libraries(path)
+    gc.freeze()
+    gc.enable()
     changes = {}
     before = read_settings()
     for path in paths:
