@@ -179,7 +179,7 @@ def list_takeout_names(source: Path) -> list[tuple[str, str]]:
             whole = stem + source.suffix + label
             names += [(f"{name}{number}.json", f"{label}.json") for name in (whole, whole[:TAKEOUT_LETTERS])]
         names += [(f"{stem}{source.suffix}{TAKEOUT[:end]}{number}.json", ".json") for end in range(1, len(TAKEOUT))]
-    return [*names, (f"{source.stem}.json", ".json")]
+    return list(dict.fromkeys([*names, (f"{source.stem}.json", ".json")]))  # the stems are mostly equal
 
 
 def measure_fit(name: str, base: str) -> int:
