@@ -4,6 +4,7 @@ import io
 from collections import Counter
 from dataclasses import dataclass
 from fractions import Fraction
+from functools import cache
 
 import av
 import numpy as np
@@ -33,6 +34,7 @@ class Part:
     programme: int = 1
 
 
+@cache
 def encode_part(part, start_s):
     written = io.BytesIO()
     options = {

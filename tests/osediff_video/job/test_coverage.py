@@ -182,9 +182,9 @@ def test_assemble_refuses_a_gap_and_the_job_heals(video, undisturbed, tmp_path, 
     def run_all(failing=None):
         with skipping(LOST, lambda: failing == "first pass"):
             count = len(plan_job(order, PlainResize()).segments)
-        for index in range(count):
-            with skipping(LOST, lambda index=index: failing == "worker" and index == 2):
-                make_range(order, PlainResize(), range(index, index + 1))
+        for segments in (range(2), range(2, 3), range(3, count)):
+            with skipping(LOST, lambda segments=segments: failing == "worker" and 2 in segments):
+                make_range(order, PlainResize(), segments)
         return assemble_job(order.target)
 
     with pytest.raises(OutputError, match="frames are missing"):

@@ -142,11 +142,19 @@ def stopped_copy(source, target, frames, encoding=FAST, **options):
         )
 
 
-def test_what_is_finished_is_not_done_again(video, tmp_path):
-    target = tmp_path / "out.mp4"
+@pytest.fixture(scope="module")
+def stopped_job(video, tmp_path_factory):
+    """The folder of a job that was stopped in its second segment."""
+    target = tmp_path_factory.mktemp("stopped") / "out.mp4"
     stopped_copy(video, target, 36)
-    done = sorted(path.name for path in job_folder(target).glob("*.mkv"))
-    assert done and not target.exists()
+    assert not target.exists()
+    return job_folder(target)
+
+
+def test_what_is_finished_is_not_done_again(video, stopped_job, tmp_path):
+    target = tmp_path / "out.mp4"
+    stopped_job.copy(job_folder(target))
+    assert list(job_folder(target).glob("*.mkv"))
     result = copy(video, target)
     assert result.resumed == 24 and result.frames == 60 and result.verification.ok and not job_folder(target).exists()
 
@@ -192,14 +200,14 @@ def test_a_second_run_on_the_same_result_is_refused(video, tmp_path):
         copy(video, tmp_path / "out.mp4")
 
 
-def test_a_broken_manifest_or_a_lost_segment_is_no_catastrophe(video, tmp_path):
+def test_a_broken_manifest_or_a_lost_segment_is_no_catastrophe(video, stopped_job, tmp_path):
     target = tmp_path / "out.mp4"
     stopped_copy(video, target, 54)
     folder = job_folder(target)
     (folder / "00001.mkv").unlink()
     assert copy(video, target).resumed == 24
     target.unlink()
-    stopped_copy(video, target, 36)
+    stopped_job.copy(folder)
     (folder / "manifest.json").write_text("{")
     with pytest.raises(OutputError, match="--restart"):
         copy(video, target)
@@ -268,9 +276,8 @@ def test_an_input_that_vanishes_is_said(video, tmp_path):
     assert list(job_folder(target).glob("*.mkv"))
 
 
-def test_the_manifest_says_what_it_is_of(video, tmp_path):
-    stopped_copy(video, tmp_path / "out.mp4", 36)
-    values = json.loads((job_folder(tmp_path / "out.mp4") / "manifest.json").read_text())
+def test_the_manifest_says_what_it_is_of(video, stopped_job):
+    values = json.loads((stopped_job / "manifest.json").read_text())
     assert values["source"]["sha256"] == hashlib.sha256(video.read_bytes()).hexdigest()
     assert values["settings"]["scale"] == 1 and values["settings"]["model"] == "plain resize"
 

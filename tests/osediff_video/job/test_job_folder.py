@@ -317,13 +317,13 @@ def test_resuming_is_bit_equal_under_adain_with_repeated_frames(tmp_path, tempor
         assert np.array_equal(one.image, other.image), number
 
 
-def test_the_same_call_again_finds_its_result_finished(video, tmp_path):
-    source, target = tmp_path / "in.mp4", tmp_path / "out.mkv"
-    shutil.copy(video, source)
+def test_the_same_call_again_finds_its_result_finished(tmp_path):
+    source = write_video(tmp_path / "in.mp4", UNEVEN[:6], sound_from=Fraction(0))
+    target = tmp_path / "out.mkv"
     copy(source, target)
     written = read_status(target)
     again = copy(source, target)
-    assert again.already_finished and again.frames == 60 and again.complete and read_status(target) == written
+    assert again.already_finished and again.frames == 6 and again.complete and read_status(target) == written
     assert copy(source, target, restart=True).already_finished  # in a batch, only what is unfinished starts over
     for other in ({"scale": 2}, {"temporal": "pixel"}):
         with pytest.raises(OutputError, match="other settings"):
@@ -335,7 +335,7 @@ def test_the_same_call_again_finds_its_result_finished(video, tmp_path):
     with pytest.raises(OutputError, match="already exists"):
         copy(source, target)
     copy(source, target, overwrite=True)
-    write_video(source, UNEVEN[:30])
+    write_video(source, UNEVEN[:3])
     with pytest.raises(OutputError, match="made of another source"):
         copy(source, target)
 

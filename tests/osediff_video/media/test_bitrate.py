@@ -9,6 +9,7 @@ import pytest
 
 from image_core.errors import OutputError
 from osediff_video import Encoding, VideoOptions, probe
+from osediff_video.job.folder import job_folder
 from osediff_video.media.writing import reencode
 from osediff_video.media.writing.encoder import plan_encoder
 from osediff_video.media.writing.encoder_check import try_encoder
@@ -47,13 +48,23 @@ def full_hd(encoding):
     return plan_encoder(info(frame_rate=Fraction(30)), 1920, 1080, encoding, ".mkv")
 
 
-def upscale_without_final_encode(source, target, encoding):
+@pytest.fixture(scope="module")
+def stopped_job(source):
     def stop(progress):
         if progress.final_pass:
             raise KeyboardInterrupt
 
+    target = source.with_name("stopped.mkv")
     with pytest.raises(KeyboardInterrupt):
-        upscale_video(source, target, PlainResize(1), encoding, OFF, progress=stop)
+        upscale_video(source, target, PlainResize(1), Encoding(bitrate="12k"), OFF, progress=stop)
+    return job_folder(target)
+
+
+@pytest.fixture
+def target(stopped_job, tmp_path):
+    """Return the result of a job at 12 kbit/s that lacks only its final encode."""
+    shutil.copytree(stopped_job, job_folder(tmp_path / "out.mkv"))
+    return tmp_path / "out.mkv"
 
 
 @pytest.mark.parametrize(
@@ -65,9 +76,8 @@ def upscale_without_final_encode(source, target, encoding):
     ],
 )
 @pytest.mark.sample(1)
-def test_another_bitrate_reuses_the_segments(tmp_path, source, name, other):
-    upscale_without_final_encode(source, tmp_path / "out.mkv", Encoding(bitrate="12k"))
-    result = copy(source, tmp_path / name, other)
+def test_another_bitrate_reuses_the_segments(source, target, name, other):
+    result = copy(source, target.with_name(name), other)
     assert result.resumed == 30 and result.verification.ok
     assert bitrate_of(result.target) == pytest.approx(24_000, rel=0.1)
     assert copy(source, result.target, other).already_finished
@@ -75,15 +85,13 @@ def test_another_bitrate_reuses_the_segments(tmp_path, source, name, other):
         copy(source, result.target, Encoding(bitrate="12k"))
 
 
-def test_a_crf_does_not_take_the_segments_of_a_bitrate(tmp_path, source):
-    upscale_without_final_encode(source, tmp_path / "out.mkv", Encoding(bitrate="12k"))
+def test_a_crf_does_not_take_the_segments_of_a_bitrate(source, target):
     with pytest.raises(OutputError, match="bitrate was 12000"):
-        copy(source, tmp_path / "out.mkv", Encoding(crf=20))
+        copy(source, target, Encoding(crf=20))
 
 
-def test_assemble_takes_the_bitrate_of_the_latest_plan(tmp_path, source):
-    order = Order(source, tmp_path / "out.mkv", 1, Encoding(bitrate="12k"), OFF)
-    upscale_without_final_encode(source, order.target, order.encoding)
+def test_assemble_takes_the_bitrate_of_the_latest_plan(source, target):
+    order = Order(source, target, 1, Encoding(bitrate="12k"), OFF)
     plan_job(order, PlainResize(1))
     assert plan_job(replace(order, encoding=Encoding(bitrate="24k")), PlainResize(1)).finished_segments == 2
     assert bitrate_of(assemble_job(order.target).target) == pytest.approx(24_000, rel=0.1)
@@ -135,9 +143,8 @@ def test_room_is_needed_for_segments_statistics_and_two_encodes(tmp_path, monkey
     assert not check_room(encoder, TWO_HOURS, target)
 
 
-def test_finished_work_is_not_asked_for_again(tmp_path, source, monkeypatch):
-    target, encoding = tmp_path / "out.mkv", Encoding(bitrate="12k")
-    upscale_without_final_encode(source, target, encoding)
+def test_finished_work_is_not_asked_for_again(tmp_path, source, target, monkeypatch):
+    encoding = Encoding(bitrate="12k")
     set_free(monkeypatch, 15_000)
     with pytest.raises(OutputError, match="make room"):
         copy(source, tmp_path / "other.mkv", encoding)

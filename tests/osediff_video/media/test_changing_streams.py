@@ -24,6 +24,7 @@ from osediff_video.sources.detected import Detected
 from osediff_video.sources.open import open_source
 from osediff_video.workflow.cluster.assemble import assemble_job
 from tests.support.broadcasts import Part, Tone, encode_part, hear, read_greys, write_broadcast
+from tests.support.media_files import FAST
 from tests.support.plain_resize import PlainResize
 from tests.support.split_jobs import make_range, plan_job
 
@@ -46,7 +47,8 @@ CHANGES = {
 
 
 def run(source, name, **video):
-    result = upscale(source, source.with_name(name), model="none", scale=1, video=VideoOptions(**video))
+    options = VideoOptions(temporal="off", **video)
+    result = upscale(source, source.with_name(name), model="none", scale=1, video=options, encoding=FAST)
     assert result.verification.ok, result.verification
     assert result.complete and not result.faults.corrupt_s
     return result

@@ -39,7 +39,7 @@ def write_source(path, words, codec="srt", language="rus"):
     """Write two seconds with a subtitle stream for each word, and with the first word in every kind of tag."""
     tag = as_tag(words[0])
     with av.open(str(path), "w") as output:
-        video = output.add_stream("libx264", rate=25, width=64, height=48)
+        video = output.add_stream("libx264", rate=5, width=64, height=48)
         video.codec_context.time_base = MILLISECOND
         video.metadata["title"] = tag
         texts = [output.add_stream(codec) for _ in words]
@@ -52,9 +52,9 @@ def write_source(path, words, codec="srt", language="rus"):
             output.add_attachment("b", "image/jpeg", cover()).metadata["filename"] = f"{tag}.jpg"
         output.metadata.update({"title": tag, "comment": tag, "CUSTOM": tag, as_tag(RUSSIAN): "name"})
         output.set_chapters([{"id": 1, "start": 0, "end": 2000, "time_base": MILLISECOND, "metadata": {"title": tag}}])
-        for number in range(50):
+        for number in range(10):
             frame = av.VideoFrame.from_ndarray(sample_image(number), "rgb24")
-            frame.pts = 40 * number
+            frame.pts = 200 * number
             output.mux(video.encode(frame))
         output.mux(video.encode(None))
         for text, word in zip(texts, words, strict=True):
@@ -178,7 +178,7 @@ def test_a_job_that_cannot_write_the_file_resumes(tmp_path, monkeypatch):
         patch.setattr(placing, "replacing", fail)
         copy(source, tmp_path / "out.mp4")
     assert not (tmp_path / "out.mp4").exists()
-    assert copy(source, tmp_path / "out.mp4").resumed == 50
+    assert copy(source, tmp_path / "out.mp4").resumed == 10
     assert read_subtitle_files(tmp_path) == {"out.rus.srt": format_srt(RUSSIAN)}
 
 

@@ -99,7 +99,8 @@ def test_deinterlaced_video_has_a_constant_rate_to_its_last_frame(tmp_path, fram
 def still_scene(path, count):
     """A detailed picture with a little noise, at 6 fps: a segment has 24 frames."""
     noise = np.random.default_rng(0).integers(0, 12, (HEIGHT, WIDTH, 1), np.uint8)
-    images = [moments(1)[0] // 2 + noise * 8 + np.roll(noise, number, 1) // 4 for number in range(count)]
+    picture = moments(1)[0] // 2 + noise * 8
+    images = [picture + np.roll(noise, number, 1) // 4 for number in range(count)]
     how = {"codec": "ffv1", "time_base": Fraction(1, 6), "rate": Fraction(6), "last_duration": 1}
     return write_video(path, list(range(count)), images=images, size=(HEIGHT, WIDTH), **how)
 

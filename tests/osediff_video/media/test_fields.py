@@ -51,11 +51,11 @@ def psnr(images, truth):
 @pytest.mark.parametrize(("first", "flag"), [("tff", None), ("bff", None), ("bff", "bff"), ("bff", "tff")])
 @pytest.mark.sample(2)
 def test_each_field_becomes_an_image_at_its_time(tmp_path, first, flag):
-    truth = moments(80)
+    truth = moments(32)
     source = write_woven(tmp_path / "in.mkv", as_video(truth, first), PAL, flag)
     result = copy(source, tmp_path / "out.mp4", Encoding("x264", crf=4))
-    assert result.frames == 80 and result.verification.ok and result.complete
-    assert read_times(result.target) == [number * PAL / 2 for number in range(80)]
+    assert result.frames == 32 and result.verification.ok and result.complete
+    assert read_times(result.target) == [number * PAL / 2 for number in range(32)]
     assert psnr([frame.image for frame in read(result.target)], truth) > 35  # 17 with the fields in the wrong order
     words = (
         f"interlaced video, {'top' if first == 'tff' else 'bottom'} field first: double-rate deinterlacing to 50 fps"
@@ -65,10 +65,10 @@ def test_each_field_becomes_an_image_at_its_time(tmp_path, first, flag):
 
 @pytest.mark.parametrize("first", ["tff", "bff"])
 def test_one_image_for_each_frame_where_that_is_asked_for(tmp_path, first):
-    truth = moments(80)
+    truth = moments(32)
     source = write_woven(tmp_path / "in.mkv", as_video(truth, first))
     images, times, notes = images_of(source, deinterlace="on")
-    assert len(times) == 40 and not notes and psnr(images, truth[::2]) > 35
+    assert len(times) == 16 and not notes and psnr(images, truth[::2]) > 35
 
 
 @pytest.mark.parametrize(("first", "flag"), [("bff", None), ("tff", "tff")])
@@ -186,7 +186,7 @@ def test_a_time_code_names_the_same_moment_at_another_rate():
 
 @pytest.mark.parametrize(("make", "flag"), [(as_video, "tff"), (as_video, None), (as_film, "tff")])
 def test_work_of_the_first_releases_keeps_one_frame_for_each(tmp_path, make, flag):
-    source = write_woven(tmp_path / "in.mkv", make(moments(80)), flag=flag)
+    source = write_woven(tmp_path / "in.mkv", make(moments(40)), flag=flag)
     stored = recover_detected(read_recorded("0.2.0")["settings"], source)
     begun, _ = open_source(source, VideoOptions(), detected=parse_detected(stored))
     assert len(list(begun.frames())) == len(images_of(source, deinterlace="off")[1])

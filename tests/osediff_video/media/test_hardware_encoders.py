@@ -4,6 +4,7 @@ import io
 import os
 import sys
 from dataclasses import replace
+from fractions import Fraction
 
 import av
 import pytest
@@ -97,15 +98,15 @@ def test_hardware_falls_back_and_a_resumed_job_keeps_its_encoder(tmp_path, monke
         return add_video(container, replace(plan, codec="libx264")) if plan.codec in opening else refuse()
 
     monkeypatch.setattr(encoder_check, "add_video", opened)
-    source = write_video(tmp_path / "in.mkv", [512 * n for n in range(125)], size=(16, 16))
-    asked = {"scale": 2, "encoding": Encoding("hardware", crf=20), "planned": plans.append}
+    source = write_video(tmp_path / "in.mkv", [2048 * n for n in range(40)], size=(16, 16), rate=Fraction(25, 4))
+    asked = {"model": "none", "scale": 2, "encoding": Encoding("hardware", crf=20), "planned": plans.append}
     with pytest.raises(KeyboardInterrupt):
         upscale(source, progress=stop, **asked)
     assert "using libx264" in plans[0].notes[0]
     opening.add("h264_qsv")
     result = upscale(source, **asked)
     assert plans[1].encoder.codec == "h264_qsv" and result.resumed
-    assert b"x264" in result.target.read_bytes() and result.frames == 125
+    assert b"x264" in result.target.read_bytes() and result.frames == 40
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="scheduling policies of Linux")

@@ -5,6 +5,7 @@ import json
 from dataclasses import asdict
 from fractions import Fraction
 from functools import cache
+from itertools import product
 from types import SimpleNamespace
 
 import av
@@ -40,7 +41,7 @@ CODECS = {
 UNITS = {".ts": 188, ".mpg": 2048}
 SETTINGS = {
     "libx264": {"preset": "veryfast", "crf": "10"},
-    "libvpx": {"deadline": "realtime", "b": "2M"},
+    "libvpx": {"deadline": "realtime", "cpu-used": "8", "b": "2M", "threads": "1"},  # its threads spin
     "mpeg4": {"b": "2M"},
     "mpeg2video": {"b": "2M", "bf": "2"},
 }
@@ -136,7 +137,7 @@ def test_a_lost_end_is_measured_where_the_file_states_its_length(encode, tmp_pat
 @pytest.mark.parametrize("suffix", [".gif", ".apng"])
 def test_a_damaged_animation_has_lost_an_unknown_amount(tmp_path, suffix):
     path = tmp_path / f"in{suffix}"
-    first, *others = map(Image.fromarray, NOISE * 10)
+    first, *others = map(Image.fromarray, NOISE * 3)
     first.save(path, save_all=True, append_images=others, duration=100)
     data = path.read_bytes()
     assert not read_faults(path)[0] and not read_faults(path, data + b"\n")[0]
@@ -190,9 +191,12 @@ def test_a_final_still_keeps_its_length(tmp_path, audio):
 
 @pytest.mark.parametrize("suffix", [".mkv", ".ts"])
 def test_a_pipe_has_the_same_loss(encode, tmp_path, monkeypatch, suffix):
-    for data in (encode(suffix), damage(encode(suffix), suffix, "cut"), encode(suffix)[:400_001]):
+    whole = encode(suffix, range(200))
+    for data in (whole, damage(whole, suffix, "cut"), whole[:200_001]):
         monkeypatch.setattr("sys.stdin", SimpleNamespace(buffer=io.BytesIO(data)))
-        assert read_faults(PIPE)[0].total_lost_s == read_faults(tmp_path / f"in{suffix}", data)[0].total_lost_s
+        faults, _ = read_faults(tmp_path / f"in{suffix}", data)
+        assert faults.is_serious == (data != whole)
+        assert read_faults(PIPE)[0].total_lost_s == faults.total_lost_s
 
 
 @pytest.mark.parametrize("suffix", CODECS)
@@ -226,7 +230,8 @@ def test_only_the_selected_range_counts(encode, tmp_path, suffix):
 
 def test_a_lost_end_counts_up_to_the_selected_end(encode, tmp_path):
     path = tmp_path / "in.mkv"
-    path.write_bytes(encode(".mkv")[: len(encode(".mkv")) // 2])
+    whole = encode(".mkv", range(200))
+    path.write_bytes(whole[: len(whole) // 2])
     end_s = Fraction(read_faults(path)[1], 25)
     assert not read_faults(path, end_s=end_s - Fraction(1, 5))[0]
     assert read_faults(path, end_s=end_s + 2)[0].total_lost_s == pytest.approx(2, abs=0.2)
@@ -300,17 +305,16 @@ def test_a_transport_stream_cut_within_another_packet_has_lost_its_reordered_fra
     assert found == {False, True}
 
 
-@pytest.mark.parametrize("zeros", [0, 70_001])
 @pytest.mark.parametrize("muxer", ["", "-mpegts_m2ts_mode 1", "-streamid 0:0x147"], ids=["188", "192", "PID like sync"])
-def test_a_transport_stream_has_lost_video_only_if_cut_within_a_packet(tmp_path, muxer, zeros):
+def test_a_transport_stream_has_lost_video_only_if_cut_within_a_packet(tmp_path, muxer):
     hevc = "-c:v libx265 -x265-params log-level=none:pools=1"  # whose decoder does not notice a cut
     ffmpeg(tmp_path, f"-f lavfi -i testsrc2=s=64x48:d=0.8,noise=alls=60:allf=t {hevc} {muxer} whole.ts")
     data, length = (tmp_path / "whole.ts").read_bytes(), 192 if "m2ts" in muxer else 188
     with av.open(str(tmp_path / "whole.ts")) as container:
         starts = [packet.pos // length * length for packet in container.demux(video=0) if packet.size]
-    for start in starts[8:14]:
-        assert read_faults(tmp_path / f"{start}.ts", data[: start + 100] + bytes(zeros))[0].cut_short
-        assert not read_faults(tmp_path / f"live{start}.ts", data[:start] + bytes(zeros))[0].cut_short
+    for start, zeros in product(starts[8:14], [0, 70_001]):
+        assert read_faults(tmp_path / f"{start}+{zeros}.ts", data[: start + 100] + bytes(zeros))[0].cut_short
+        assert not read_faults(tmp_path / f"live{start}+{zeros}.ts", data[:start] + bytes(zeros))[0].cut_short
 
 
 def test_a_recording_that_begins_between_key_frames_has_lost_nothing(tmp_path):

@@ -22,11 +22,11 @@ def test_chroma_and_the_matrix_do_not_change_it(matrix, color_range, ends):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("matrix", [8, 10, 14], ids=["YCgCo", "constant luminance", "ICtCp"])
-@pytest.mark.parametrize("frames", [20, 130], ids=["one segment", "two segments"])
+@pytest.mark.parametrize("frames", [20, 30], ids=["one segment", "two segments"])
 @pytest.mark.sample(1)
 def test_a_matrix_that_ffmpeg_cannot_convert_is_kept(tmp_path, matrix, frames):
     with av.open(tmp_path / "in.mp4", "w") as container:
-        stream = container.add_stream("libx264", 25, width=64, height=64)
+        stream = container.add_stream("libx264", 6, width=64, height=64)
         stream.codec_context.colorspace = matrix
         for level in range(90, 90 + frames):
             container.mux(stream.encode(VideoFrame.from_ndarray(np.full((96, 64), level, np.uint8), "yuv420p")))

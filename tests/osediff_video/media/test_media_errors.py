@@ -136,6 +136,7 @@ def test_a_decoder_that_hangs_is_given_up(video, tmp_path, monkeypatch):
         yield from ()
 
     monkeypatch.setattr(analysis, "DECODER_PATIENCE_S", 0.5)
+    monkeypatch.setattr("osediff_video.prefetch.WATCH_INTERVAL_S", 0.1)
     monkeypatch.setattr("osediff_video.media.reading.reader.readable_packets", stuck)
     with pytest.raises(MediaError, match="produced nothing"):
         copy(video, tmp_path / "out.mp4")

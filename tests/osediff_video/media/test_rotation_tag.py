@@ -86,8 +86,14 @@ def test_a_job_that_began_with_unrotated_frames_keeps_them_and_ends_upright(tmp_
     assert run(tmp_path / name).already_finished
 
 
+@pytest.fixture(scope="module")
+def fresh_half_turn(tmp_path_factory):
+    source = write_rotated(tmp_path_factory.mktemp("fresh") / "in.mp4", 180)
+    return read_images(upscale(source, source.parent / "out/%d.png", model="none", scale=2, video=KEPT).target)
+
+
 @pytest.mark.parametrize("name", ["result.rotated", "00000.json", "00000.mkv", "manifest.json"])
-def test_an_interrupted_rotation_turns_no_segment_twice(tmp_path, monkeypatch, name):
+def test_an_interrupted_rotation_turns_no_segment_twice(tmp_path, monkeypatch, name, fresh_half_turn):
     """Half a turn keeps the size, so that only the order of the renames tells what is done."""
     source = write_rotated(tmp_path / "in.mp4", 180)
     run, folder = begin_unrotated(source, tmp_path / "out/%d.png", monkeypatch)
@@ -106,8 +112,7 @@ def test_an_interrupted_rotation_turns_no_segment_twice(tmp_path, monkeypatch, n
         run(tmp_path / "out/%d.png")
     result = run(tmp_path / "out/%d.png")
     assert result.resumed == 24 and not folder.exists()
-    fresh = run(tmp_path / "fresh/%d.png").target
-    assert np.abs(np.subtract(read_images(result.target), read_images(fresh))).mean() < 0.5
+    assert np.abs(np.subtract(read_images(result.target), fresh_half_turn)).mean() < 0.5
 
 
 def test_a_preview_shows_both_sides_upright(source):

@@ -61,7 +61,7 @@ def test_a_file_that_ends_early_is_not_complete(tmp_path, suffix, share):
 
 
 def test_a_transport_stream_that_stops_within_a_packet_is_not_complete(tmp_path):
-    whole = write_video(tmp_path / "whole.ts", STEADY)
+    whole = write_video(tmp_path / "whole.ts", STEADY[:30])
     assert copy(whole, tmp_path / "a.mkv").complete
     (tmp_path / "cut.ts").write_bytes(whole.read_bytes()[:-500])
     assert not copy(tmp_path / "cut.ts", tmp_path / "b.mkv").complete
@@ -210,7 +210,8 @@ def test_every_name_is_a_file(tmp_path, monkeypatch, name):
 def test_slow_work_after_the_decoder_is_not_taken_for_a_dead_decoder(tmp_path, monkeypatch):
     from osediff_video.pipeline import analysis
 
-    pauses = [1.3, 1.3]  # longer than a second, after which whoever waits looks at the decoder
+    monkeypatch.setattr("osediff_video.prefetch.WATCH_INTERVAL_S", 0.4)
+    pauses = [0.5, 0.5]  # longer than the interval, after which whoever waits looks at the decoder
 
     class Slow(PlainResize):
         def predict(self, images, *rest):
@@ -225,7 +226,7 @@ def test_slow_work_after_the_decoder_is_not_taken_for_a_dead_decoder(tmp_path, m
 
 
 def test_damage_of_either_video_is_said_of_a_comparison(tmp_path):
-    whole = write_video(tmp_path / "whole.mkv", STEADY)
+    whole = write_video(tmp_path / "whole.mkv", STEADY[:40])
     data = whole.read_bytes()
     (tmp_path / "cut.mkv").write_bytes(data[: len(data) * 3 // 4])
     for number, pair in enumerate([(whole, tmp_path / "cut.mkv"), (tmp_path / "cut.mkv", whole)]):

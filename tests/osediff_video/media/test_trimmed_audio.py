@@ -145,9 +145,14 @@ def test_a_part_that_is_reached_by_seeking_keeps_its_audio_in_sync(tmp_path, con
     check_part(write_source(tmp_path / f"in{container}", codec, 13), ".mp4", START_S + 11, END_S + 11)
 
 
+@pytest.fixture(scope="module")
+def avi(tmp_path_factory):
+    return write_source(tmp_path_factory.mktemp("mp3") / "in.avi", "libmp3lame:44100")
+
+
 @pytest.mark.parametrize(("start_s", "end_s"), [(START_S, None), (None, END_S)])
-def test_one_end_alone_keeps_the_audio_in_sync(tmp_path, start_s, end_s):
-    source = write_source(tmp_path / "in.avi", "libmp3lame:44100")
+def test_one_end_alone_keeps_the_audio_in_sync(avi, tmp_path, start_s, end_s):
+    source = avi.copy_into(tmp_path)
     assert abs(measured(source, trim(source, ".mp4", start_s, end_s).target, start_s or 0)[0]) <= 0.0015
 
 
@@ -161,8 +166,9 @@ def test_scattered_timestamps_of_the_source_are_no_offset(tmp_path, codec, suffi
 
 @pytest.mark.parametrize("suffix", [".mp4", ".webm"])
 @pytest.mark.parametrize("late_s", [Fraction(7, 1000), Fraction(-12, 1000)])
-def test_verification_measures_an_offset_in_a_part(tmp_path, suffix, late_s):
-    source, cut = write_source(tmp_path / "in.avi", "libmp3lame:44100"), Cut(31 / FPS, END_S)
+def test_verification_measures_an_offset_in_a_part(avi, tmp_path, suffix, late_s):
+    source = avi.copy_into(tmp_path)
+    cut = Cut(31 / FPS, END_S)
     audio = next(plan for plan in plan_streams(source, CONTAINERS[suffix]) if plan.kind == "audio")
     offset_s = audio_moved(source, trim(source, suffix).target, audio, -cut.shift_s - late_s, cut)
     assert abs(offset_s - late_s) <= Fraction(3, 2000)

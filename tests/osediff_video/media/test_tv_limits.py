@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from image_core.upscalers.interface import Upscaler
-from osediff_video import Encoding, UpscaleOptions, restore, upscale
+from osediff_video import Encoding, UpscaleOptions, VideoOptions, restore, upscale
 from osediff_video.job.encoder_pace import X264_THREADS_WITH_GPU
 from osediff_video.media.writing.encoder import plan_encoder
 from osediff_video.media.writing.segment import SegmentWriter
@@ -95,7 +95,8 @@ def test_restore_beside_a_gpu_has_the_threads_of_upscale_and_fits_the_buffer(tmp
     pretend_gpu(monkeypatch)
     gpu_threads, gpu_frames = restore_into("gpu")
     encoded.clear()
-    upscale(source, model="none", scale=1, encoding=Encoding(preset="ultrafast"), target=tmp_path / "out.mp4")
+    start = VideoOptions(end_s=1)
+    upscale(source, tmp_path / "out.mp4", model="none", scale=1, encoding=Encoding(preset="ultrafast"), video=start)
     assert cpu_threads == {"1"}
     assert gpu_threads == {threads for threads, _ in encoded} != cpu_threads
     assert gpu_frames == cpu_frames
@@ -119,8 +120,9 @@ def test_a_one_thread_job_of_0_10_0_gets_more_threads_beside_a_gpu(tmp_path, mon
 def test_grain_fits_the_buffer_across_joins_with_the_same_bits(tmp_path):
     source = write_grainy(tmp_path / "in.y4m", (240, 320), 54, 30, rate=6)
     free = Encoding(crf=3, preset="ultrafast", options={"level": "2"})
-    assert encode(source, "free", free).least_fill < 0
-    first, second = (encode(source, name, replace(free, tv=True)) for name in "ab")
+    plain = VideoOptions(temporal="off", deinterlace="off")
+    assert encode(source, "free", free, video=plain).least_fill < 0
+    first, second = (encode(source, name, replace(free, tv=True), video=plain) for name in "ab")
     assert first == second and first.least_fill > 0
 
 

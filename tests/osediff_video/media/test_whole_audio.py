@@ -7,6 +7,7 @@ import random
 from fractions import Fraction
 
 import av
+import cv2
 import numpy as np
 import pytest
 
@@ -45,7 +46,8 @@ def draw_source(folder, draw):
     delays_s = [draw.choice([0, 0, draw.randint(1, 900) / 1000]) for _ in range(len(codecs) + 1)]
     order = draw.sample(range(len(codecs) + 1), len(codecs) + 1)
     has_cover = kind not in UNITS and draw.random() < 0.7
-    ffmpeg(folder, f"{VIDEO} -frames:v 1 cover.jpg")
+    if has_cover:
+        ffmpeg(folder, f"{VIDEO} -frames:v 1 cover.jpg")
     video = "-c:v mpeg2video -g 3" if kind == ".vob" else "-c:v libx264 -pix_fmt yuv420p -g 3"
     inputs = [VIDEO, *(noise(number, draw.choice([3, 3.5, 4])) for number in range(len(codecs)))]
     if kind == "mkvmerge":
@@ -110,7 +112,7 @@ def check_audio(source, result, start_s=None, end_s=None, sync_s=0.04):
         for at in [*range(0, len(whole) - PIECE, PIECE), len(whole) - PIECE]:
             piece, time_s = whole[at : at + PIECE], source_s + at / RATE
             if from_s <= time_s <= until_s - PIECE / RATE:
-                found = int(np.correlate(part, piece).argmax())
+                found = int(cv2.matchTemplate(part[None], piece[None], cv2.TM_CCORR).argmax())
                 assert np.corrcoef(part[found : found + PIECE], piece)[0, 1] > 0.85, f"lacks {time_s:.2f} s"
                 assert abs(result_s + (found - PIECE) / RATE - times[0] - (time_s - first_s)) < sync_s
 
@@ -128,13 +130,14 @@ def test_each_result_has_all_the_audio_of_its_source(tmp_path, seed):
     check_audio(source, target, **part)
 
 
-@pytest.fixture
-def film(tmp_path):
+@pytest.fixture(scope="module")
+def film(tmp_path_factory):
     """Return an MKV with a cover, whose second audio track begins before its video."""
-    ffmpeg(tmp_path, f"{VIDEO} -frames:v 1 cover.jpg")
-    ffmpeg(tmp_path, f"-f lavfi -i testsrc2=s=32x32:r=10:d=5 {noise(0)} {noise(1)} -map 0 -map 1 -map 2 plain.mp4")
-    mkvmerge(tmp_path, "-o in.mkv --attach-file cover.jpg --sync 0:1300 --sync 1:1300 plain.mp4")
-    return tmp_path / "in.mkv"
+    folder = tmp_path_factory.mktemp("film")
+    ffmpeg(folder, f"{VIDEO} -frames:v 1 cover.jpg")
+    ffmpeg(folder, f"-f lavfi -i testsrc2=s=32x32:r=10:d=5 {noise(0)} {noise(1)} -map 0 -map 1 -map 2 plain.mp4")
+    mkvmerge(folder, "-o in.mkv --attach-file cover.jpg --sync 0:1300 --sync 1:1300 plain.mp4")
+    return folder / "in.mkv"
 
 
 def test_a_resumed_job_keeps_a_track_that_begins_before_the_video_beside_a_cover(film, tmp_path):
@@ -209,7 +212,7 @@ def test_a_cut_recording_gives_only_whole_audio_frames_at_their_times(tmp_path, 
 @pytest.mark.parametrize("options", [{}, {"audio": "aac"}, {"audio": "aac", "start_s": Fraction(1)}], ids=str)
 @pytest.mark.sample(3)
 def test_unevenly_stamped_audio_stays_whole(tmp_path, stamps, suffix, options):
-    ffmpeg(tmp_path, f"{VIDEO} {noise(0)} -c:v libvpx -c:a libopus -frame_duration 60 even.webm")
+    ffmpeg(tmp_path, f"{VIDEO} {noise(0)} -c:v libvpx -threads 1 -c:a libopus -frame_duration 60 even.webm")
     ffmpeg(tmp_path, f"-i even.webm -c copy -bsf:a setts=ts={stamps} in.webm")
     result = copy(tmp_path / "in.webm", tmp_path / f"out{suffix}", FAST, **options)
     assert result.verification.ok and not [note for note in result.notes if "damaged" in note]
@@ -217,16 +220,16 @@ def test_unevenly_stamped_audio_stays_whole(tmp_path, stamps, suffix, options):
 
 
 def test_unevenly_stamped_audio_stays_whole_in_slow_motion(tmp_path):
-    ffmpeg(tmp_path, f"{VIDEO} {noise(0)} -c:v libvpx -c:a libopus even.webm")
+    ffmpeg(tmp_path, f"{VIDEO} {noise(0)} -c:v libvpx -threads 1 -c:a libopus even.webm")
     ffmpeg(tmp_path, "-i even.webm -c copy -bsf:a setts=ts=floor(TS/100)*100 in.webm")
     result = copy(tmp_path / "in.webm", tmp_path / "out.mkv", FAST, slow_motion=2)
     assert result.verification.ok and len(decode(result.target)[1][0][1]) / RATE == pytest.approx(6, abs=0.1)
 
 
-@pytest.mark.parametrize("number", [3, 40, 1200, -1])
+@pytest.mark.parametrize(("number", "seconds"), [(3, 5), (40, 5), (1200, 60), (-1, 60)])
 @pytest.mark.sample(2)
-def test_a_track_is_converted_where_the_muxer_refuses_a_packet(tmp_path, number):
-    ffmpeg(tmp_path, f"{VIDEO} {noise(0, 60)} {noise(1)} -map 0 -map 2 -map 1 -c:a eac3 -b:a 64k in.mkv")
+def test_a_track_is_converted_where_the_muxer_refuses_a_packet(tmp_path, number, seconds):
+    ffmpeg(tmp_path, f"{VIDEO} {noise(0, seconds)} {noise(1)} -map 0 -map 2 -map 1 -c:a eac3 -b:a 64k in.mkv")
     source = tmp_path / "in.mkv"
     with av.open(str(source)) as container:
         frame = [bytes(packet) for packet in container.demux(audio=1) if packet.size][number]
@@ -234,7 +237,7 @@ def test_a_track_is_converted_where_the_muxer_refuses_a_packet(tmp_path, number)
     result = copy(source, tmp_path / "out.mp4", FAST)
     assert result.verification.ok and not [note for note in result.notes if "damaged" in note]
     assert list_codecs(result.target) == ["eac3", "aac"]
-    assert len(decode(result.target)[1][1][1]) / RATE == pytest.approx(60, abs=0.1)
+    assert len(decode(result.target)[1][1][1]) / RATE == pytest.approx(seconds, abs=0.1)
 
 
 @pytest.mark.parametrize("codec", ["aac", "ac3", "libopus"])

@@ -212,7 +212,7 @@ def test_a_tape_goes_on_as_its_preset_deinterlaced_it(work, release):
 @pytest.mark.sample(1)
 def test_an_interlaced_video_goes_on_with_one_image_for_each_frame(tmp_path, place):
     """As releases up to 0.2.0 made them; the same command makes one for each field where nothing was begun."""
-    source, target = write_woven(tmp_path / "in.mkv", as_video(moments(60)), flag="tff"), tmp_path / "out.mkv"
+    source, target = write_woven(tmp_path / "in.mkv", as_video(moments(28)), flag="tff"), tmp_path / "out.mkv"
     plan_job(Order(source, target, 1, LOSSLESS, VideoOptions(deinterlace="on")), PlainResize())
     path = tmp_path / "out.mkv.osediff" / "manifest.json"
     rewrite_job(path.parent, "0.2.0")
@@ -220,14 +220,14 @@ def test_an_interlaced_video_goes_on_with_one_image_for_each_frame(tmp_path, pla
     values["settings"]["deinterlace"] = "auto"
     write_sealed(path, values)
     path.parent.rename(tmp_path / f"{place}.osediff")
-    assert upscale_video(source, target, PlainResize(), LOSSLESS).frames == 30
+    assert upscale_video(source, target, PlainResize(), LOSSLESS).frames == 14
     assert not (tmp_path / f"{place}.osediff").exists()
     assert upscale_video(source, target, PlainResize(), LOSSLESS).already_finished
-    assert upscale_video(source, target, PlainResize(), LOSSLESS, restart=True, overwrite=True).frames == 60
+    assert upscale_video(source, target, PlainResize(), LOSSLESS, restart=True, overwrite=True).frames == 28
 
 
 def test_what_a_job_detected_is_not_applied_to_another_source(tmp_path):
-    woven = write_woven(tmp_path / "woven.mkv", as_video(moments(60)), flag="tff")
+    woven = write_woven(tmp_path / "woven.mkv", as_video(moments(28)), flag="tff")
     plan_job(Order(woven, tmp_path / "out.mp4", 1), PlainResize())
     progressive = write_woven(tmp_path / "in.mkv", moments(10))
     assert upscale_video(progressive, tmp_path / "out.mkv", PlainResize(), LOSSLESS).frames == 10

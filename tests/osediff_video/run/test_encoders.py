@@ -52,8 +52,8 @@ def test_a_failure_in_the_background_is_raised_and_the_job_resumes(source, tmp_p
 
     with monkeypatch.context() as patch, pytest.raises(OutputError, match="the disk is full"):
         patch.setattr(SegmentWriter, "write", fail)
-        upscale(source, tmp_path / "out.mp4", model="none")
+        upscale(source, tmp_path / "out.mp4", model="none", scale=1)
     assert not list(tmp_path.rglob("*.part"))
-    result = upscale(source, tmp_path / "out.mp4", model="none")
+    result = upscale(source, tmp_path / "out.mp4", model="none", scale=1)
     assert result.resumed
     assert result.frames == 100

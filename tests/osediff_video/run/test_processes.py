@@ -28,12 +28,18 @@ upscale = partial(api.upscale, encoding=Encoding("ffv1"))  # x264 is not determi
 FRAMES = 130
 
 
-@pytest.fixture
-def source(tmp_path):
+@pytest.fixture(scope="module")
+def source(tmp_path_factory):
     """Six segments, with a cut and rising noise."""
     rng = np.random.default_rng(0)
     images = [rng.normal(pan(n, (32, 48), n // 70), 12 * (n > 40)).clip(0, 255).astype(np.uint8) for n in range(FRAMES)]
-    return clip(tmp_path / "in.mkv", images, 6, options={"crf": "16", "g": "10"})
+    return clip(tmp_path_factory.mktemp("processes") / "in.mkv", images, 6, options={"crf": "16", "g": "10"})
+
+
+@pytest.fixture(scope="module")
+def resized(source):
+    """The result of one process without a model."""
+    return upscale(source, model="none")
 
 
 def share(monkeypatch):
@@ -88,7 +94,7 @@ def test_memory_and_the_user_limit_the_processes(source, monkeypatch):
     ],
 )
 def test_the_bits_are_those_of_one_process(scale, video, source, tmp_path, monkeypatch):
-    whole, said, states = upscale(source, scale=scale, video=video), [], []
+    whole, said, states = upscale(source, tmp_path / "whole.mkv", scale=scale, video=video), [], []
     share(monkeypatch)
     result = upscale(source, tmp_path / "out.mkv", scale=scale, video=video, report=said.append, progress=states.append)
     assert [line for line in said if " process" in line] == ["2 processes share the segments"]
@@ -145,8 +151,8 @@ def test_an_estimate_counts_the_processes_of_a_long_job(source, monkeypatch):
 
 
 @integration
-def test_the_job_survives_a_killed_worker(source, tmp_path, monkeypatch):
-    whole, said, victims = upscale(source, model="none"), [], []
+def test_the_job_survives_a_killed_worker(source, resized, tmp_path, monkeypatch):
+    said, victims = [], []
 
     def kill(state):
         if state.kept and not victims:
@@ -154,18 +160,19 @@ def test_the_job_survives_a_killed_worker(source, tmp_path, monkeypatch):
 
     share(monkeypatch)
     result = upscale(source, tmp_path / "out.mkv", model="none", progress=kill, report=said.append)
-    assert "one process" in said[-1] and packets(result.target, "video") == packets(whole.target, "video")
+    assert "one process" in said[-1] and packets(result.target, "video") == packets(resized.target, "video")
 
 
 @integration
-def test_a_slow_disk_loses_no_segment(source, tmp_path, monkeypatch):
-    whole, said, sync = upscale(source, model="none"), [], os.fsync
-    slow = "import os, time; sync = os.fsync; os.fsync = lambda file: time.sleep(0.5) or sync(file); "
+def test_a_slow_disk_loses_no_segment(source, resized, tmp_path, monkeypatch):
+    said = []
+    sync = os.fsync
+    slow = "import os, time; sync = os.fsync; os.fsync = lambda file: time.sleep(0.25) or sync(file); "
     share(monkeypatch)
     monkeypatch.setattr(pool, "PROGRAM", slow + pool.PROGRAM)
-    monkeypatch.setattr(os, "fsync", lambda file: time.sleep(0.2) or sync(file))
+    monkeypatch.setattr(os, "fsync", lambda file: time.sleep(0.1) or sync(file))
     result = upscale(source, tmp_path / "out.mkv", model="none", report=said.append)
-    assert "worker stopped" not in str(said) and packets(result.target, "video") == packets(whole.target, "video")
+    assert "worker stopped" not in str(said) and packets(result.target, "video") == packets(resized.target, "video")
 
 
 @integration
@@ -197,7 +204,8 @@ def test_a_paused_and_killed_job_keeps_segments_after_a_gap(is_shared, source, t
     target = tmp_path / "out.mkv"
     with subprocess.Popen([sys.executable, "-c", PAUSING, source, target], stdout=subprocess.PIPE) as parent:
         parent.stdout.readline()
-        whole, workers = upscale(source, scale=2), list_workers(parent.pid)
+        whole = upscale(source, tmp_path / "whole.mkv", scale=2)  # meanwhile the workers could run ahead
+        workers = list_workers(parent.pid)
         parent.kill()
     deadline = time.monotonic() + 20
     while any(one.status() != psutil.STATUS_ZOMBIE for one in psutil.wait_procs(workers, 0.1)[1]):

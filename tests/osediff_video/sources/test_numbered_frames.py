@@ -73,15 +73,15 @@ def test_a_video_becomes_numbered_frames_and_the_same_command_knows_them(tmp_pat
     source = write_video(tmp_path / "in.mp4", [512 * n for n in range(5)], size=(16, 24))
     target = tmp_path / "out" / "%06d.png"
     (tmp_path / "out").mkdir()  # as FFmpeg expects it
-    words = ["upscale", source, "-o", target, "--temporal", "off"]
+    words = ["upscale", source, "-o", target, "--model", "none", "--temporal", "off"]
     run(*words)
     before = {path.name: path.stat().st_mtime_ns for path in (tmp_path / "out").iterdir()}
     assert sorted(before) == [f"{n:06d}.png" for n in range(1, 6)]
     run(*words)
     assert {path.name: path.stat().st_mtime_ns for path in (tmp_path / "out").iterdir()} == before
-    assert "already exists" in run(*words, "--scale", 2, code=1)
-    run(*words, "--scale", 2, "--overwrite")
-    assert Image.open(tmp_path / "out" / "000001.png").size == (48, 32)
+    assert "already exists" in run(*words, "--scale", 3, code=1)
+    run(*words, "--scale", 3, "--overwrite")
+    assert Image.open(tmp_path / "out" / "000001.png").size == (72, 48)
     (tmp_path / "out" / "thesis.txt").write_text("mine")
     assert "holds thesis.txt" in run(*words, "--overwrite", code=1)
 
@@ -91,7 +91,7 @@ def test_the_folder_of_the_source_and_odd_names_are_refused(tmp_path):
     for target in (tmp_path / "in" / "out%04d.png", tmp_path / "in" / "x" / "%04d.png"):
         assert "never touched" in run("upscale", source, "-o", target, "--overwrite", code=1)
     assert "this pattern" in run("upscale", tmp_path / "in" / "%05d.tif", "-o", tmp_path / "o", code=1)
-    run("upscale", source, "-o", tmp_path / "o.mp4" / "%d.png")
+    run("upscale", source, "-o", tmp_path / "o.mp4" / "%d.png", "--model", "none")
     assert len(list((tmp_path / "o.mp4").glob("*.png"))) == 3
     assert "need a folder" in run("upscale", source, source, "-o", tmp_path / "o" / "%d.png", code=2)
     (tmp_path / "cinema").mkdir()
@@ -102,7 +102,7 @@ def test_the_folder_of_the_source_and_odd_names_are_refused(tmp_path):
 
 def test_a_pattern_without_output_goes_beside_its_folder(tmp_path):
     source = write_frames(tmp_path / "in", "%04d.png", [1, 2, 4])
-    output = run("upscale", source, "--scale", 2)
+    output = run("upscale", source, "--model", "none", "--scale", 2)
     assert len(list((tmp_path / "in_x2").iterdir())) == 3 and "1 numbers are missing" in output
 
 
@@ -110,7 +110,7 @@ def test_a_tree_of_folders_of_frames_is_mirrored(tmp_path):
     (tmp_path / "reel" / "b").mkdir(parents=True)
     write_frames(tmp_path / "reel" / "shot1", "%04d.png", range(2))
     write_frames(tmp_path / "reel" / "b" / "shot2", "%04d.png", range(3))
-    run("upscale", tmp_path / "reel", "-o", tmp_path / "out", "--scale", 2)
+    run("upscale", tmp_path / "reel", "-o", tmp_path / "out", "--model", "none", "--scale", 2)
     counts = {path.relative_to(tmp_path / "out").as_posix(): len(list(path.iterdir()))
               for path in (tmp_path / "out").rglob("*_x2")}  # fmt: skip
     assert counts == {"shot1_x2": 2, "b/shot2_x2": 3}
