@@ -296,4 +296,4 @@ def weighted_share(part: Blocks, whole: Blocks, floor: Blocks) -> float:
     capped = np.minimum(whole, 100 * LEAST_MOTION)  # a bright ticker does not outvote the picture
     weights = np.sqrt(capped)
     shares = np.clip(part / whole, -1, 1)
-    return float((weights * shares).sum() / max(weights.sum(), 1))
+    return float((weights * shares).sum() / max(float(weights.sum()), 1))
