@@ -8,7 +8,6 @@ import shutil
 import signal
 import subprocess
 import sys
-import time
 from contextlib import closing, contextmanager
 from pathlib import Path
 
@@ -27,13 +26,6 @@ ROOT = Path(__file__).parent.parent.parent
 MARKUP = "<img src=x onerror=alert(1)> ${1+1} {{value}}.mp4"
 SHORT_MS, LONG_MS = 30_000, 180_000
 WINDOW = {"width": 1366, "height": 768}
-PREPARE_PAGE = """
-// a model run after every change would multiply the time; the tests of the live preview turn it on
-if (location.host) localStorage.live ??= 'false';
-// the page would hear of a finished job up to a second later
-const later = setTimeout;
-window.setTimeout = (action, ms, ...rest) => later(action, action.name === 'poll' ? 250 : ms, ...rest);
-"""
 TOKENS = {}
 """Of each running web UI, by its address."""
 
@@ -170,7 +162,8 @@ def is_failure(message):
 def opening_tab(chromium, **settings):
     """Give an empty tab in a fresh browser."""
     with closing(chromium.new_context(viewport=WINDOW, **settings)) as context:
-        context.add_init_script(PREPARE_PAGE)
+        # a model run after every change would multiply the time; the tests of the live preview turn it on
+        context.add_init_script("if (location.host) localStorage.live ??= 'false'")
         page = context.new_page()
         page.set_default_timeout(SHORT_MS)
         yield page
@@ -271,15 +264,11 @@ def command_has(page, words):
 
 
 def shown_in(box, words, timeout=SHORT_MS):
-    found = box.filter(has_text=words)
-    deadline = time.monotonic() + timeout / 1000
-    while not found.is_visible():  # `wait_for` soon looks only twice a second
-        assert time.monotonic() < deadline, f"{words!r} is not shown in {box.all_inner_texts()}"
-        box.page.wait_for_timeout(60)
+    box.filter(has_text=words).wait_for(timeout=timeout)
 
 
 def until(page, condition, timeout=SHORT_MS):
-    page.wait_for_function(f"() => {condition}", timeout=timeout, polling=20)  # the default draws frames
+    page.wait_for_function(f"() => {condition}", timeout=timeout)
 
 
 def open_source(page, name, size="x2"):

@@ -38,7 +38,7 @@ from cli.web_ui.work import carry_out  # noqa: E402
 from image_core.networks.community import catalogue  # noqa: E402
 from tests.support.model_process import replace_published  # noqa: E402
 
-SLOW_FRAME_S = 0.2
+SLOW_FRAME_S = 0.3
 say = functools.partial(print, flush=True)
 
 
