@@ -52,6 +52,8 @@ FOREIGN_OPTIONS = {
     "--cpu-time",
     "--models",
     "--ncnn",
+    "--line-checking-stats",
+    "--disable-usage-stats",
 }
 """Options that pages name of other programs: pip, accelerate, benchmarks."""
 
