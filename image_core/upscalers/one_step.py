@@ -14,6 +14,7 @@ from image_core.arrays.placement import Device, copy_array, get_device, make_con
 from image_core.device.memory import Planner, Workload
 from image_core.engines.interface import Networks, Previous, Step, StepNetwork
 from image_core.engines.kernel import runs_without_torch
+from image_core.errors import NotFiniteError
 from image_core.images import LATENT_PX, LEAST_SCALE, ImageArray, Values
 from image_core.networks.local_strength.degradation import measure_degradation_of_image
 from image_core.networks.local_strength.detectors import find_fragile_detail
@@ -141,6 +142,18 @@ class OneStepUpscaler(Upscaler):
         return self.make_inputs(request, batch.size, device=device)
 
     def forward(self, batch: Batch) -> list[Prediction]:
+        if not self.workers.is_active:
+            return self.predict_together(batch)
+        # on a CPU, torch is no faster with a batch of frames, and rounds it differently
+        predictions = []
+        for index, request in enumerate(batch.requests):
+            try:
+                predictions += self.predict_together(replace(batch, requests=[request]))
+            except NotFiniteError as error:
+                raise NotFiniteError(index) from error
+        return predictions
+
+    def predict_together(self, batch: Batch) -> list[Prediction]:
         inputs = [self.get_inputs(request, batch) for request in batch.requests]
         step = self.prepare_step(batch, inputs)
         if batch.requests[0].defers_decoding:
