@@ -2,6 +2,9 @@
 
 The GPU is simulated: its arithmetic is not counted, and each of its operations costs 10 microseconds. A clip is reduced
 to the given size. `parts` has the milliseconds a frame of each stage; decoding and scene detection count for the first.
+`operations` and `driver_ms` are medians over the frames, and so leave out the start, where graphs are captured;
+`mean_operations` includes it. A replay counts as one operation, and so does each copy into and out of a graph.
+`driver_ms` and `driver_waits` are those of the thread that drives the device.
 Run it with OMP_NUM_THREADS=1, or the threads that libraries start are left out.
 """
 
@@ -25,17 +28,18 @@ from image_core.device.own_process import TRIM_THRESHOLD, keep_memory  # noqa: E
 from osediff_video import UpscaleOptions, VideoOptions, load_upscaler, upscale  # noqa: E402
 from osediff_video.media.writing.encoder import Encoder  # noqa: E402
 from osediff_video.pipeline import pipeline  # noqa: E402
+from osediff_video.stages.guard import stage as guard  # noqa: E402
 from osediff_video.stages.temporal.filter import TemporalFilter  # noqa: E402
-from osediff_video.stages.upscale import stage  # noqa: E402
-from osediff_video.stages.upscale.stage import Detail  # noqa: E402
 from osediff_video.warmup import Run  # noqa: E402
+from tests.support.pretended_counts import count_frames  # noqa: E402
 
 MMAP_MAX = -4
 """A setting of glibc's `mallopt`."""
 
 IN_OTHER_THREADS = (
-    (Detail, "prepare_call", "Detail"),
-    (Detail, "finish_batch", "Detail"),
+    (guard, "compare_frame", "Guard"),
+    (guard, "find_changes", "Guard"),
+    (pipeline, "round_frame", "rounding"),
     (TemporalFilter, "filter_group", "TemporalFilter"),
     (pipeline, "finish_frame", "rounding"),
     (Encoder, "converted", "rounding"),
@@ -90,22 +94,18 @@ def main() -> None:
     # a real GPU's allocator keeps its memory, so freeing a large tensor must not cost a system call here
     ctypes.CDLL(None).mallopt(MMAP_MAX, 0)
     ctypes.CDLL(None).mallopt(TRIM_THRESHOLD, -1)
-    stage.trim_heap = lambda: None
     pretended.HOST_CLOCK.calibrate()
     parts = Parts()
     model = load_upscaler("auto", UpscaleOptions(given.scale), device="cuda", precision="fp32")
     with tempfile.TemporaryDirectory() as name:
         source = write_reduced(given.clip, Path(name, "in.mp4"), given.size[::-1], given.frames)
         parts.watch_chain()
-        pretended.COUNTS.clear()
-        pretended.HOST_CLOCK.operations.clear()
-        upscale(source, Path(name, "out.mp4"), model=model, video=VideoOptions(temporal=given.temporal))
-    waits = sum(count for line, count in pretended.COUNTS.items() if line.startswith("wait"))
+        with count_frames() as counts:
+            upscale(source, Path(name, "out.mp4"), model=model, video=VideoOptions(temporal=given.temporal))
     row = {
         "ms": round(1000 * parts.seconds.total() / given.frames, 1),
         "parts": {name: round(1000 * seconds / given.frames, 1) for name, seconds in parts.seconds.items()},
-        "operations": round(pretended.HOST_CLOCK.operations.total() / given.frames),
-        "waits": round(waits / given.frames, 1),
+        **counts,
     }
     print(json.dumps(row))
 

@@ -71,7 +71,7 @@ FOR_OUR_CODE = {
     "VideoOptions": ("from_preset",),
     "Frame": ("pixels", "original", "damage", "boundary", "settings_index", "captions"),
     "Progress": ("startup_s", "planned_s", "writing_s", "final_pass", "encoded", "written"),
-    "Stage": ("own_thread", "frame_bytes", "queued_frames"),
+    "Stage": ("is_asynchronous", "own_thread", "frame_bytes", "queued_frames"),
     "ModelInfo": ("downloaded_bytes", "is_own"),
     "Damage": ("is_image", "defaults", "is_cascade", "keeps_size"),
     "RestoreItem": ("is_named", "followed", "redo", "needs_overwrite"),

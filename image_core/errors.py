@@ -16,6 +16,9 @@ OseDiffError
 └── NotFiniteError       a model whose result is no number
 """
 
+from collections.abc import Iterator
+from contextlib import contextmanager
+
 
 class OseDiffError(Exception):
     """Report any error about a bad file, model, device or target. Catch it to handle them all.
@@ -90,3 +93,12 @@ class NotFiniteError(OseDiffError):
         problem = "the model's result is not a finite number (NaN or infinity)"
         super().__init__(f"{where or f'image {index + 1}'}: {problem}, {cause}")
         self.index = index
+
+
+@contextmanager
+def numbering_from(first: int) -> Iterator[None]:
+    """Let a NotFiniteError count the images of a part of a batch from the number of its first one."""
+    try:
+        yield
+    except NotFiniteError as error:
+        raise NotFiniteError(first + error.index) from error

@@ -61,6 +61,7 @@ from osediff_video.stages.temporal.links import LinkFrames
 from osediff_video.stages.temporal.live import LiveFilter
 from osediff_video.stages.upscale.anchors import Anchors
 from osediff_video.stages.upscale.live import LiveDetail
+from osediff_video.stages.upscale.overlap import add_overlap
 from osediff_video.stages.upscale.stage import Detail
 
 
@@ -142,7 +143,8 @@ def build_detail(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts 
     siting = None if sampling_of(plan.encoder.pix_fmt) == (1, 1) else plan.encoder.siting
     is_filtered = scenes.usual.upscaler.generative and options.temporal != "off"
     anchors = (LinkedAnchors if is_filtered else Anchors)(scenes, source, size, siting)
-    stages = [anchors, (LiveDetail if options.realtime else Detail)(scenes, source, size, anchors.interval, prompts)]
+    detail = (LiveDetail if options.realtime else Detail)(scenes, source, size, anchors.interval, prompts)
+    stages = [anchors, *add_overlap(detail)]
     if options.temporal == "latent":
         stages.append(LatentBlend(scenes, uses_flow=not is_filtered))
     if not is_filtered:

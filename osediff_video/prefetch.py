@@ -5,9 +5,10 @@ import threading
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
 from concurrent.futures import CancelledError, Executor, Future, ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import closing, suppress
 from contextvars import ContextVar, copy_context
 from itertools import islice
+from typing import Any, Self
 
 from image_core.errors import MediaError
 from image_core.reporting.activity import ACTIVITY, get_activity
@@ -63,50 +64,69 @@ def prefetch[T](
     if is_in_step():
         yield from items
         return
-    ready: queue.Queue[T | _End] = queue.Queue(depth)
-    stopped = threading.Event()
-    stops = (*_STOPS.get(), stopped)
-    activity = ACTIVITY.get()
+    with closing(Prefetcher(items, depth, watch, patience_s)) as prefetcher:
+        yield from prefetcher
 
-    def put(item: T | _End) -> None:
-        while not stopped.is_set():
-            try:
-                ready.put(item, timeout=0.1)
-                return
-            except queue.Full:
-                continue
 
-    def work() -> None:
+class Prefetcher[T]:
+    """Implement `prefetch`. Unlike a generator, it goes on for another reader after one was cancelled."""
+
+    def __init__(
+        self, items: Iterable[T], depth: int, watch: Callable[[], None] = lambda: None, patience_s: float | None = None
+    ) -> None:
+        self.watch = watch
+        self.patience_s = patience_s
+        self.ready: queue.Queue[T | _End] = queue.Queue(depth)
+        self.end: _End | None = None
+        self.stopped = threading.Event()
+        stops = (*_STOPS.get(), self.stopped)
+        self.thread = threading.Thread(target=self.work, args=(items, stops, ACTIVITY.get()), daemon=True)
+        self.thread.start()
+
+    def work(self, items: Iterable[T], stops: tuple[threading.Event, ...], activity: Any) -> None:
         _STOPS.set(stops)
         ACTIVITY.set(activity)
-        iterator, error = iter(items), None
+        iterator = iter(items)
+        error = None
         try:
             for item in iterator:
-                put(item)
-                if stopped.is_set():
+                self.put(item)
+                if self.stopped.is_set():
                     break
         except BaseException as caught:  # handed to the reader, who raises it
             error = caught
         finally:
             if hasattr(iterator, "close"):
                 iterator.close()
-            put(_End(error))
+            self.put(_End(error))
 
-    thread = threading.Thread(target=work, daemon=True)
-    thread.start()
-    try:
-        while not isinstance(item := _next(ready, watch), _End):
-            yield item
-        if item.error is not None:
-            raise item.error
-    except StageHangsError:
-        patience_s = 0
-        raise
-    finally:
-        stopped.set()
+    def put(self, item: T | _End) -> None:
+        while not self.stopped.is_set():
+            with suppress(queue.Full):
+                self.ready.put(item, timeout=0.1)
+                return
+
+    def __iter__(self) -> Self:
+        return self
+
+    def __next__(self) -> T:
+        try:
+            item = self.end or _next(self.ready, self.watch)
+        except StageHangsError:
+            self.patience_s = 0
+            raise
+        if not isinstance(item, _End):
+            return item
+        self.end = item
+        if isinstance(item.error, StageHangsError):
+            self.patience_s = 0
+        raise item.error or StopIteration
+
+    def close(self) -> None:
+        self.stopped.set()
         with suppress(queue.Empty):
-            ready.get_nowait()  # wakes a thread that waits for room
-        thread.join(patience_s)
+            self.ready.get_nowait()  # wakes a thread that waits for room
+        self.thread.join(self.patience_s)
 
 
 def raise_if_stopped() -> None:
@@ -120,25 +140,20 @@ def parallel_map[S, T](items: Iterable[S], work: Callable[[S], T], count: int) -
 
     With 1 no thread is started. An exception of an item or its work is raised here, after those before it.
     """
-    if count == 1 or is_in_step():
+    if count == 1:
+        yield from map(work, items)
+    else:
+        yield from map_ahead(items, work, count)
+
+
+def map_ahead[S, T](items: Iterable[S], work: Callable[[S], T], count: int = 1) -> Generator[T]:
+    """Yield `work` of every item, in order. `count` threads do it while the reader's own thread gets the next items."""
+    if is_in_step():
         yield from map(work, items)
         return
     pool = ThreadPoolExecutor(count)
     try:
         for future, _ in look_ahead(submit_items(items, work, pool), count):
-            yield future.result()
-    finally:
-        pool.shutdown(cancel_futures=True)
-
-
-def map_ahead[S, T](items: Iterable[S], work: Callable[[S], T]) -> Generator[T]:
-    """Yield `work` of every item, in order. A thread does it while the reader's own thread gets the next item."""
-    if is_in_step():
-        yield from map(work, items)
-        return
-    pool = ThreadPoolExecutor(1)
-    try:
-        for future, _ in look_ahead(submit_items(items, work, pool), 1):
             yield future.result()
     finally:
         pool.shutdown(cancel_futures=True)

@@ -53,6 +53,7 @@ class Stage:
     uses_flow: True sets `Frame.flow`.
     uses_device: False promises that it does not compute on the model's GPU.
         On an Apple GPU all other stages, and those between them, share one thread.
+    is_asynchronous: True promises that it only queues work on a CUDA GPU. Consecutive such stages share one thread.
     own_thread: False lets a cheap stage share the thread of the previous one.
     restarts: False calls `run` once. It must then ignore what lies before its context or before a scene change.
     frame_bytes: the memory that it adds to a frame, beyond the picture. This limits the queues after it.
@@ -63,6 +64,7 @@ class Stage:
     queued_frames = 1
     files: Sequence[Path] = ()
     uses_flow = False
+    is_asynchronous = False
     uses_device = own_thread = restarts = True
 
     @property

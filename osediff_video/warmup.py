@@ -9,6 +9,7 @@ from fractions import Fraction
 
 import numpy as np
 
+from image_core.device.memory import is_out_of_memory
 from image_core.errors import OseDiffError, StageError
 from image_core.images import ImageArray, with_depth
 from osediff_video.stage import Dropped, Format, Stage, compute_output_format
@@ -139,7 +140,7 @@ class Driver:
         except OseDiffError, MemoryError:
             raise
         except Exception as error:
-            if error is self.upstream_error:
+            if error is self.upstream_error or is_out_of_memory(error):
                 raise
             reason = " ".join(str(error).split())
             raise self.link.error(f"failed at frame {self.newest + 1} ({type(error).__name__}: {reason})") from error

@@ -17,6 +17,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.arrays.placement import Device, get_device, move
+from image_core.arrays.steps import keep_alive
 from image_core.kernel.binding import CHANNELS, Binding, Floats, get_address
 from image_core.kernel.usable import shared_binding
 from image_core.step import Array
@@ -72,10 +73,10 @@ class Read:
 
 
 class Operation(NamedTuple):
-    """Change the top plane of a stack: with a number, or else with the plane that is popped first."""
+    """Change the top plane of a stack: with a number or a tensor of one, else with the plane that is popped first."""
 
     function: np.ufunc
-    number: float | None
+    number: float | Array | None
 
 
 @dataclass(eq=False, slots=True)
@@ -90,6 +91,8 @@ class Expression:
     def apply(self, function: np.ufunc, other: Operand) -> Expression:
         """Return the result of one of `OPERATIONS`."""
         if not getattr(other, "shape", ()):
+            if get_device(other):
+                return Expression(self.shape, (*self.steps, Operation(function, other)))
             if float(other) == function.identity or (function is np.subtract and other == 0):  # type: ignore[arg-type]
                 return self
             return Expression(self.shape, (*self.steps, Operation(function, float(other))))  # type: ignore[arg-type]
@@ -195,6 +198,8 @@ def evaluate_with_torch(steps: Sequence[Read | Operation], bit_depth: int | None
     def read(step: Read) -> Array:
         if device not in step.uploaded:
             step.uploaded[device] = move(step.plane, device)
+        if get_device(step.plane) is None:
+            keep_alive([step.uploaded[device]])
         return on_torch.filter_plane(step.uploaded[device], step.down, step.across)
 
     values = on_torch.quantize(on_torch.evaluate(steps, read), bit_depth)

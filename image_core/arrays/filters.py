@@ -73,6 +73,18 @@ def make_centred_filter(taps: Floats, samples: int, stride: int = 1) -> Filter:
 
 
 @lru_cache(64)
+def make_mirroring_filter(taps: tuple[float, ...], samples: int) -> Filter:
+    """Return the filter that centres an odd number of taps on each sample, and mirrors the plane about its last one."""
+    reach = len(taps) // 2
+    mirrored = np.pad(np.arange(samples), reach, "reflect")
+    starts = np.arange(samples, dtype=np.int32) - reach
+    weights = np.zeros((samples, len(taps) + -len(taps) % 4), np.float32)
+    for number, tap in enumerate(taps):
+        weights[np.arange(samples), mirrored[number : number + samples] - starts] += tap
+    return Filter(starts, weights, is_shift=False)
+
+
+@lru_cache(64)
 def make_bicubic_filter(old: int, new: int, channels: int, a: float = -0.5) -> Filter:
     """Return the weights for an axis along which the samples of so many channels alternate. a: see `evaluate_cubic`."""
     return make_resizing_filter(old, new, channels, partial(evaluate_cubic, a=a), lobes=2)

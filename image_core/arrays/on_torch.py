@@ -10,6 +10,7 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from image_core.arrays.placement import Device, move
+from image_core.arrays.steps import keep_alive
 
 FUNCTIONS: dict[np.ufunc, Callable[[Tensor, Any], Tensor]] = {
     np.add: torch.add,
@@ -52,6 +53,7 @@ def filter_rows(plane: Tensor, axis: Any, dtype: torch.dtype = torch.float32) ->
     if axis is None:
         return plane
     rows, offsets, weights = upload_taps(axis, len(plane), plane.device)
+    keep_alive((rows, offsets, weights))
     return torch.embedding_bag(plane.contiguous().to(dtype), rows, offsets, False, 0, False, weights.to(dtype))[0]
 
 
@@ -86,6 +88,19 @@ def resize(image: Tensor, size: Sequence[int], mode: str) -> Tensor:
     return quantize(values, None if image.is_floating_point() else 8 * image.itemsize)
 
 
+def measure_range(plane: Tensor, side: int) -> Tensor:
+    """Return the largest less the smallest value in the square around each sample, in float32."""
+    batch = to_batch(plane)
+    highest, lowest = (F.max_pool2d(one, side, 1, side // 2) for one in (batch, -batch))
+    return (highest + lowest)[0, 0]
+
+
+def find_median(plane: Tensor) -> Tensor:
+    """Return NumPy's median: for an even count, the mean of the middle two."""
+    ranked = plane.flatten().sort().values
+    return (ranked[(len(ranked) - 1) // 2] + ranked[len(ranked) // 2]) / 2
+
+
 def filter_as_pillow(plane: Any, down: Any, across: Any) -> Any:
     """Filter a plane of uint8 to the same bits as Pillow, which rounds halves up after each pass."""
     for axis in (across, down):
@@ -118,7 +133,7 @@ def warp(planes: Tensor, right: Tensor, down: Tensor, top: int = 0) -> Tensor:
     top: the row of the planes at which the flow begins.
     """
     height, width = planes.shape[2:]
-    columns = torch.arange(0.5, width, device=planes.device)
-    rows = torch.arange(top + 0.5, top + down.shape[1], device=planes.device)
+    columns = torch.arange(0.5, width, dtype=torch.float32, device=planes.device)
+    rows = torch.arange(top + 0.5, top + down.shape[1], dtype=torch.float32, device=planes.device)
     grid = torch.stack([(columns + right) * (2 / width), (rows[:, None] + down) * (2 / height)], -1) - 1
     return F.grid_sample(planes, grid, "bicubic", "border", align_corners=False)

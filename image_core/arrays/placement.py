@@ -4,7 +4,7 @@ A result lives where its operands live: one tensor among them selects torch, whi
 """
 
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import numpy as np
@@ -44,6 +44,15 @@ def move_together(arrays: Sequence[Array], device: Device) -> Sequence[Array]:
     return transfer.download(arrays) if device is None else transfer.upload(arrays, device)
 
 
+def start_download(arrays: Sequence[Array]) -> Callable[[], Sequence[NDArray[Any]]]:
+    """Begin to move arrays to the host, and return a function that waits for them in any thread."""
+    if get_device(*arrays) is None:
+        return lambda: arrays
+    from image_core.device.transfer import Download
+
+    return Download(gather(*arrays)).wait
+
+
 def to_host(array: Array) -> NDArray[Any]:
     return move(array, None)
 
@@ -52,6 +61,11 @@ def gather(*arrays: Array) -> list[Array]:
     """Return the arrays in one place: on the device, if any of them is."""
     device = get_device(*arrays)
     return [move(array, device) for array in arrays]
+
+
+def may_have_any(mask: Array) -> bool:
+    """Return False for a mask of zeros on the host. A device applies every mask: asking it would take longer."""
+    return get_device(mask) is not None or bool(mask.any())
 
 
 def stack(arrays: Sequence[Array], axis: int = 0) -> Array:

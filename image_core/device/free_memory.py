@@ -31,7 +31,12 @@ def free_bytes(device: "torch.device | str") -> int:
         except RuntimeError:  # some Intel GPUs and drivers do not report it (pytorch/pytorch#162909)
             return free_ram()
         # what torch keeps for later counts as taken there, but it is ours to use
-        return int(free + backend.memory_reserved(device) - backend.memory_allocated(device))
+        cached = backend.memory_reserved(device) - backend.memory_allocated(device)
+        if device.type == "cuda":
+            from image_core.device.graphs import count_idle_bytes
+
+            cached -= count_idle_bytes(device)
+        return int(free + cached)
     free = free_ram()
     if device.type == "mps":
         return min(free, torch.mps.recommended_max_memory() - torch.mps.current_allocated_memory())

@@ -19,6 +19,8 @@ MAX_BATCH = 8  # on a CPU one image for each worker: eight in one batch took 1.8
 SHARE_OF_FREE = 0.6
 RESIDENT_BYTES = 300
 """Of each output pixel: what a model must have room for if the frames around its calls are to stay on the GPU."""
+GRAPH_BYTES = 250
+"""Of each output pixel: the inputs and results that a video's CUDA graphs keep. The default x4 job has about 220."""
 SAYS_NO_MEMORY = (
     "out of memory", "can't allocate memory", "alloc_failed", "bad_alloc", "not enough memory", "invalid buffer size",
     "tensor dims larger than int_max",  # a limit of MPS, which a smaller workload also avoids
@@ -83,6 +85,11 @@ class Planner:
 
     batch_changes_result = False
     """Whether a resumed job must keep its batch on a CPU too."""
+    replays = False
+    """Whether CUDA replays the model's networks for a video, which then gains nothing from a batch."""
+    keeps_graphs = True
+    keeps_frames = True
+    """Whether a video may keep CUDA graphs on the GPU, and its frames between the model's calls. Shortages end that."""
 
     def __init__(self, device: object, bytes_per_pixel: int) -> None:
         self.device, self.bytes_per_pixel = str(device), bytes_per_pixel
@@ -145,7 +152,12 @@ class Planner:
     def choose_array_device(self, size: Size, workload: Workload) -> str | None:
         """Return the GPU on which frames of this size stay; None is the host. It follows from what a job stores."""
         room_bytes = workload.tile_px**2 * self.bytes_per_pixel if workload.tile_px else math.inf
-        return self.device if self.device_type == "cuda" and room_bytes >= RESIDENT_BYTES * size[0] * size[1] else None
+        has_room = self.keeps_frames and room_bytes >= RESIDENT_BYTES * size[0] * size[1]
+        return self.device if self.device_type == "cuda" and has_room else None
+
+    def has_room_for_graphs(self, size: Size) -> bool:
+        """Return whether a video of this output size may keep CUDA graphs. They change no result."""
+        return self.keeps_graphs and self.room_bytes >= (self.bytes_per_pixel + GRAPH_BYTES) * size[0] * size[1]
 
     def completed(self, workload: Workload, size: Size) -> Workload:  # noqa: ARG002
         """Return the workload with what a planner decides beyond batch and tile."""
@@ -238,6 +250,15 @@ def empty_cache(device: object) -> None:
         import torch
 
         getattr(torch, kind).empty_cache()
+
+
+def drop_graphs(device: object) -> bool:
+    """Delete all CUDA graphs, whose memory `empty_cache` cannot return otherwise. Return whether there were any."""
+    if not str(device).startswith("cuda"):
+        return False
+    from image_core.device.graphs import drop_all_graphs
+
+    return drop_all_graphs()
 
 
 def trim_heap() -> None:

@@ -6,7 +6,7 @@ from contextlib import AbstractContextManager
 from dataclasses import dataclass, replace
 from functools import partial
 
-from image_core.device.memory import Planner, Size, Workload, attempt, empty_cache
+from image_core.device.memory import Planner, Size, Workload, attempt, drop_graphs, empty_cache
 from image_core.device.precision import with_more_precision
 from image_core.device.tf32 import without_tf32
 from image_core.device.workers import WorkerLayout, Workers
@@ -53,7 +53,8 @@ class Scheduler:
 
     def count_batch(self, height: int, width: int) -> int:
         """Return how many frames of a video make one call. A CPU is fastest with one for each worker."""
-        is_batched = self.options.batch or not self.workers.is_cpu or self.planner.batch_changes_result
+        gains = not (self.workers.is_cpu or self.planner.replays)
+        is_batched = self.options.batch or gains or self.planner.batch_changes_result
         return self.workload_for(height, width).batch if is_batched else 1
 
     def layout_for(self, height: int, width: int, threads: int | None = None) -> WorkerLayout:
@@ -110,7 +111,12 @@ class Scheduler:
         return Pending(future, retry)
 
     def _lower(self, size: Size, failed: Workload) -> Workload:
+        had_graphs = drop_graphs(self.planner.device)
         empty_cache(self.planner.device_type)
+        if had_graphs:
+            self.planner.keeps_graphs = False
+            self.report("out of memory: retrying without CUDA graphs")
+            return failed
         try:
             workload = self.planner.lower(size, failed)
         except OutOfMemoryError:

@@ -2,7 +2,8 @@
 
 import math
 from collections.abc import Sequence
-from itertools import accumulate
+from itertools import accumulate, chain, groupby
+from operator import attrgetter
 from typing import Any
 
 import numpy as np
@@ -10,6 +11,7 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
+from image_core.arrays.steps import CHECKSUMS
 from image_core.errors import NotFiniteError
 from image_core.images import check_finite
 
@@ -17,13 +19,14 @@ from image_core.images import check_finite
 def upload(arrays: Sequence[NDArray[Any]], device: torch.device | str) -> list[Tensor]:
     """Return arrays of one type on a device, in one transfer that waits for nothing."""
     kind = torch.device(device).type
-    if kind == "cpu" and all(array.flags.carray for array in arrays):
+    if kind == "cpu" and all(isinstance(array, np.ndarray) and array.flags.carray for array in arrays):
         return [torch.from_numpy(array) for array in arrays]
-    sizes = [array.size for array in arrays]
-    packed = torch.empty(sum(sizes), dtype=getattr(torch, arrays[0].dtype.name), pin_memory=kind == "cuda")
-    for part, array in zip(unpack(packed.numpy(), arrays), arrays, strict=True):
+    shapes = [array.shape for array in arrays]
+    dtype = getattr(torch, arrays[0].dtype.name)
+    packed = torch.empty(sum(map(math.prod, shapes)), dtype=dtype, device="cpu", pin_memory=kind == "cuda")
+    for part, array in zip(unpack(packed.numpy(), shapes), arrays, strict=True):
         part[...] = array
-    return unpack(packed.to(device, non_blocking=kind == "cuda"), arrays)
+    return unpack(packed.to(device, non_blocking=kind == "cuda"), shapes)
 
 
 def upload_tensor(tensor: Tensor, device: torch.device) -> Tensor:
@@ -31,32 +34,58 @@ def upload_tensor(tensor: Tensor, device: torch.device) -> Tensor:
     if device.type != "cuda":
         return tensor.to(device)
     if not tensor.is_pinned():
-        tensor = torch.empty(tensor.shape, dtype=tensor.dtype, pin_memory=True).copy_(tensor)
+        tensor = make_pinned(tensor).copy_(tensor)
     return tensor.to(device, non_blocking=True)
 
 
+def copy_to_device(array: Any, target: Tensor) -> None:
+    """Copy a tensor, or an array of the host, into a tensor on CUDA. This waits for nothing."""
+    if not isinstance(array, Tensor):
+        pinned = make_pinned(target)
+        pinned.numpy()[...] = array
+        array = pinned
+    target.copy_(array, non_blocking=True)
+
+
+def make_pinned(like: Tensor) -> Tensor:
+    return torch.empty(like.shape, dtype=like.dtype, device="cpu", pin_memory=True)
+
+
+class Download:
+    """Copy tensors to the host, in one transfer for each type. On CUDA, only `wait` waits for it, in any thread."""
+
+    def __init__(self, tensors: Sequence[Tensor]) -> None:
+        self.copied: torch.cuda.Event | None = None
+        self.shapes: list[list[torch.Size]] = []
+        self.buffers: list[Tensor] = []
+        for _, group in groupby(tensors, attrgetter("dtype")):
+            parts = list(group)
+            flat = [(part.detach() if part.requires_grad else part).flatten() for part in parts]
+            packed = torch.cat(flat) if len(flat) > 1 else flat[0]
+            self.shapes.append([part.shape for part in parts])
+            buffer = make_pinned(packed).copy_(packed, non_blocking=True) if packed.is_cuda else packed.cpu()
+            self.buffers.append(buffer)
+        if tensors and tensors[0].is_cuda:
+            self.copied = torch.cuda.Event(blocking=True)  # any other wait spins, on a core that the encoder needs
+            self.copied.record(torch.cuda.current_stream(tensors[0].device))
+
+    def wait(self) -> list[NDArray[Any]]:
+        arrays = [buffer.numpy() for buffer in self.buffers]
+        if self.copied is not None:
+            self.copied.synchronize()
+            arrays = [array.copy() for array in arrays]  # results that are kept must not lock the RAM
+        return list(chain.from_iterable(map(unpack, arrays, self.shapes)))
+
+
 def download(tensors: Sequence[Tensor]) -> list[NDArray[Any]]:
-    """Return tensors of one type as arrays, in one transfer."""
-    flat = [tensor.detach().flatten() for tensor in tensors]
-    packed = torch.cat(flat) if len(flat) > 1 else flat[0]
-    if not packed.is_cuda:
-        return unpack(packed.cpu().numpy(), tensors)
-    pinned = torch.empty(len(packed), dtype=packed.dtype, pin_memory=True)
-    stream = torch.cuda.Stream(packed.device)
-    packed.record_stream(stream)
-    stream.wait_stream(torch.cuda.current_stream(packed.device))
-    with torch.cuda.stream(stream):
-        pinned.copy_(packed, non_blocking=True)
-    copied = torch.cuda.Event(blocking=True)  # any other wait spins, on a core that the encoder needs
-    copied.record(stream)
-    copied.synchronize()
-    return unpack(pinned.numpy(), tensors)
+    """Return tensors as arrays, with one wait."""
+    return Download(tensors).wait()
 
 
-def unpack[Packed: Any](packed: Packed, like: Sequence[Any]) -> list[Packed]:
-    """Return consecutive views of a flat array, with the shapes of others."""
-    ends = list(accumulate(math.prod(one.shape) for one in like))
-    return [packed[start:end].reshape(one.shape) for start, end, one in zip([0, *ends], ends, like, strict=False)]
+def unpack[Packed: Any](packed: Packed, shapes: Sequence[Sequence[int]]) -> list[Packed]:
+    """Return consecutive views of a flat array."""
+    ends = list(accumulate(map(math.prod, shapes)))
+    return [packed[start:end].reshape(shape) for start, end, shape in zip([0, *ends], ends, shapes, strict=False)]
 
 
 def upload_images(images: Sequence[Any], device: torch.device) -> Tensor:
@@ -80,7 +109,19 @@ def download_images(images: Tensor, like: Any = None) -> list[Any]:
 
 
 def check_result(images: Tensor) -> None:
-    """Raise NotFiniteError for the first of (B, ...) that holds NaN or infinity."""
-    (sums,) = download([images.sum(tuple(range(1, images.ndim)), dtype=torch.float32)])
-    if not (is_finite := np.isfinite(sums)).all():
-        raise NotFiniteError(int(is_finite.argmin()))
+    """Do as `check_sums` for the images of a batch, (B, ...)."""
+    check_sums([images.sum(tuple(range(1, images.ndim)), dtype=torch.float32)])
+
+
+def check_sums(checksums: Sequence[Tensor]) -> None:
+    """Raise NotFiniteError for the first image whose sum is NaN or infinite, unless `CHECKSUMS` collects them."""
+    if (deferred := CHECKSUMS.get()) is not None:
+        deferred.extend(checksums)
+        return
+    for sums in download(checksums):
+        if not (is_finite := np.isfinite(sums)).all():
+            raise NotFiniteError(int(is_finite.argmin()))
+
+
+def are_finite(checksums: Sequence[NDArray[Any]]) -> bool:
+    return all(np.isfinite(sums).all() for sums in checksums)

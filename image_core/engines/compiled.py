@@ -8,12 +8,13 @@ import os
 from collections.abc import Callable
 from contextlib import nullcontext
 from dataclasses import dataclass
+from typing import cast
 
 import platformdirs
 import torch
 from torch import Tensor, nn
 
-from image_core.device.graphs import CAPTURE_LOCK, Replayed
+from image_core.device.graphs import CAPTURE_LOCK, Graphs
 from image_core.device.memory import is_out_of_memory
 from image_core.generator import Generator, dtype_of
 from image_core.networks.architecture import first_line
@@ -82,7 +83,19 @@ class CompiledPart:
         return self.plain(*inputs)
 
     def replay(self, function: Callable[..., Tensor]) -> Callable[..., Tensor]:
-        return Replayed(function, self.module.parameters()) if self.replays else function
+        """Return the function as a CUDA graph, which lasts as long as the model."""
+        if not self.replays:
+            return function
+        weights = list(self.module.parameters())
+        graphs = Graphs(weights[0].device)
+
+        def call(*inputs: Tensor) -> Tensor:
+            if not torch.is_inference_mode_enabled():
+                return function(*inputs)
+            addresses = tuple(weight.data_ptr() for weight in weights)  # a graph is captured again when they move
+            return cast(Tensor, graphs.call(None, lambda _, *tensors: function(*tensors), (hash(addresses), *inputs)))
+
+        return call
 
 
 def compile_function(function: Callable[..., Tensor]) -> Callable[..., Tensor]:

@@ -48,6 +48,8 @@ class TorchEngine(Engine):
             runner.tune_for_cuda(self.spec.report)
         elif self.spec.options.compile:
             compile_networks(generator, Compilation(self.spec.report))
+        else:
+            runner.replays = runner.device.type == "cuda" and not self.spec.module  # that may hold a user's code
         return runner
 
     def load_image_network(self, denoise: float) -> ImageNetwork:

@@ -1,27 +1,58 @@
 """Run a one-step `Generator` with torch, in tiles where memory is short."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import AbstractContextManager
+from dataclasses import replace
 from functools import partial
+from itertools import chain
 from typing import Any
 
 import torch
 from torch import Tensor
 
+from image_core.arrays.placement import get_device
+from image_core.arrays.steps import keep_alive, run_step
 from image_core.device.tiling import run_tiled
 from image_core.device.transfer import download_images, upload_images
-from image_core.engines.interface import Step
+from image_core.engines.interface import Previous, Step
 from image_core.engines.runner import DECODING, Inputs, Span, StepRunner
-from image_core.generator import Generator
+from image_core.generator import Generator, dtype_of
 from image_core.images import LATENT_PX, Values
 
 
 class TorchGenerator(StepRunner):
     """Compute on tensors: images are (B, 3, H, W) in [-1, 1], and latents (B, C, H/8, W/8)."""
 
+    replays = False
+    """Whether its networks are known to be steps, which CUDA may replay."""
+
     def __init__(self, generator: Generator, device: torch.device) -> None:
         self.generator, self.device, self.sees_image = generator, device, generator.autoencoder.decoder_sees_image
         self.networks = ("autoencoder", generator.autoencoder), ("UNet", generator.unet)
+
+    def generate(self, step: Step) -> Sequence[Values]:
+        return self.run_as_step(StepRunner.generate, step=step)
+
+    def predict_latents(self, step: Step) -> Sequence[Tensor] | None:
+        return self.run_as_step(StepRunner.predict_latents, step=step)
+
+    def decode_latent(self, latent: Tensor, step: Step, previous: Previous | None) -> tuple[Values, Any]:
+        return self.run_as_step(StepRunner.decode_latent, latent=latent, step=step, previous=previous)
+
+    def run_as_step[T](self, method: Callable[..., T], step: Step, **others: Any) -> T:
+        """Call a method, as one step if its images are whole and on the device."""
+        device = get_device(step.starts[0])
+        if not self.replays or device is None or step.workload.tile_px:
+            return method(self, step=step, **others)
+        silent = replace(step, progress=ignore, report=ignore)
+        precisions = [dtype_of(network) for _, network in self.networks]
+        result = run_step(device, self.call_method, method, precisions, silent, tuple(others.items()))
+        step.progress(1.0)
+        return result
+
+    def call_method[T](self, method: Callable[..., T], _: object, step: Step, others: Iterable[tuple[str, Any]]) -> T:
+        keep_alive(chain(self.generator.parameters(), self.generator.buffers()))
+        return method(self, step=step, **dict(others))
 
     def disable_gradients(self) -> AbstractContextManager[Any]:
         return torch.inference_mode()
@@ -51,6 +82,10 @@ class TorchGenerator(StepRunner):
             return result
         tile, overlap = workload.tile_px // LATENT_PX, step.options.tile_overlap_px // LATENT_PX
         return run_tiled(function, inputs, output_px, tile, overlap, progress, even=True)
+
+
+def ignore(_: object) -> None:
+    pass
 
 
 def report_share(step: Step, span: Span, share: float) -> None:

@@ -1,9 +1,9 @@
 """Upscale with AdcSR: overlapping tiles of its training size, in batches, and one colour fix after stitching."""
 
 import math
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
-from functools import partial
+from typing import NamedTuple
 
 import torch
 from torch import Tensor
@@ -16,13 +16,14 @@ from image_core.device.tiling import Tiling
 from image_core.device.transfer import check_result, upload_images
 from image_core.device.workers import WorkerLayout
 from image_core.engines.interface import LoadSpec, Networks, open_engine
-from image_core.images import LATENT_PX, Values, crop, pad_to_multiple
+from image_core.errors import numbering_from
+from image_core.images import LATENT_PX, ImageArray, Values, crop, pad_to_multiple
 from image_core.kernel.replace_layers import use_kernel_for_narrow_layers
 from image_core.models.identity import weights_digest
 from image_core.models.importers.adcsr import load_adcsr
 from image_core.networks.unet_folding import can_pack, fold_products, pack_convolutions
 from image_core.options.upscale import UpscaleOptions
-from image_core.upscalers.image_network import choose_tiles, finish_whole, map_requests, read_source
+from image_core.upscalers.image_network import choose_tiles, finish_whole, predict_each, read_source
 from image_core.upscalers.interface import Batch, Prediction, Request, Upscaler
 from image_core.upscalers.stitching import stitch_tiles
 
@@ -42,6 +43,21 @@ STITCHING_BYTES = 28
 
 LEAST_VARIANCE = 1e-12
 """Only prevents a division by zero: the makers add none, so a flat frame stays flat."""
+
+
+class Inputs(NamedTuple):
+    """Hold a request, the size of its output, and its image as floats."""
+
+    request: Request
+    size: Size
+    source: Values
+
+
+class Tiles(NamedTuple):
+    """Hold the network's results for one image."""
+
+    tiling: Tiling
+    tiles: Iterable[Tensor]
 
 
 class AdcSRPlanner(TilePlanner):
@@ -102,23 +118,36 @@ class AdcSRUpscaler(Upscaler):
     def networks(self) -> Networks:
         return ("decoder", self.network.decoder), ("UNet", self.network.unet)
 
-    def prepare(self, request: Request, size: Size) -> Request:  # noqa: ARG002
-        return replace(request, prepared=True)  # only the finishing takes time
-
     def forward(self, batch: Batch) -> list[Prediction]:
-        return map_requests(batch, partial(self.upscale_request, batch))
+        def upscale(request: Request) -> ImageArray:
+            inputs = self.preprocess(request, batch.size, batch.workload)
+            return self.postprocess(inputs, self.compute_tiles(inputs, batch.workload))  # each is freed when stitched
 
-    def upscale_request(self, batch: Batch, request: Request) -> Prediction:
-        """Compute the tiles. Where VRAM is short, they are stitched in main memory."""
-        source = read_source(request, self.find_array_device(batch.size, batch.workload))
-        planned_side, overlap = choose_tiles(self, batch, SCALE)
+        return predict_each(batch, upscale)
+
+    @property
+    def has_steps(self) -> bool:
+        return True
+
+    def preprocess(self, request: Request, size: Size, workload: Workload | None = None) -> Inputs:
+        return Inputs(request, size, read_source(request, self.find_array_device(size, workload)))
+
+    def infer(self, inputs: Sequence[Inputs], size: Size, workload: Workload) -> list[Tiles]:  # noqa: ARG002
+        outputs = []
+        for index, one in enumerate(inputs):
+            with numbering_from(index):
+                tiling, tiles = self.compute_tiles(one, workload)
+                outputs.append(Tiles(tiling, list(tiles)))
+        return outputs
+
+    def compute_tiles(self, inputs: Inputs, workload: Workload) -> Tiles:
+        """Return tiles that are computed when they are read. Where VRAM is short, they go to main memory."""
+        source = inputs.source
+        planned_side, overlap = choose_tiles(self, workload, SCALE)
         side = min(TILE, planned_side)
         tiling = Tiling(len(source), source.shape[1], side, min(overlap, side // 2))
-        inputs = [(upload_images([source], get_device(source) or torch.device("cpu")), 1)]
-        tiles: Iterable[Tensor] = tiling.compute(self.run_tiles, inputs, self.progress, planned_side**2 // side**2)
-        if request.prepared is not None:  # otherwise each is freed as soon as it is stitched
-            tiles = list(tiles)
-        return Prediction.defer(request, partial(self.finish, batch, request, source, tiling, tiles))
+        planes = [(upload_images([source], get_device(source) or torch.device("cpu")), 1)]
+        return Tiles(tiling, tiling.compute(self.run_tiles, planes, self.progress, planned_side**2 // side**2))
 
     @torch.inference_mode()
     def run_tiles(self, tiles: Tensor) -> Tensor:
@@ -128,16 +157,16 @@ class AdcSRUpscaler(Upscaler):
         check_result(result)
         return crop(result, SCALE * height, SCALE * width).permute(0, 2, 3, 1).contiguous().to(tiles.device)
 
-    def finish(
-        self, batch: Batch, request: Request, source: Values, tiling: Tiling, tiles: Iterable[Tensor]
-    ) -> Prediction:
+    def postprocess(self, inputs: Inputs, output: Tiles) -> ImageArray:
         """Stitch the tiles. As in the makers' code, AdaIN reads the small source and comes before the clamp."""
-        result = stitch_tiles(tiling, (move(tile[0], get_device(source)) for tile in tiles), SCALE, get_device(source))
+        request, size, source = inputs
+        device = get_device(source)
+        result = stitch_tiles(output.tiling, (move(tile[0], device) for tile in output.tiles), SCALE, device)
         rest: Upscaler = self
         if self.color_fix == "adain":
             fix_colors(result, source, "adain", False, request.color_stats, LEAST_VARIANCE)
             rest = self.with_options(replace(self.options, color_fix="none"))
-        return Prediction(finish_whole(rest, batch, request, get_namespace(result).clip(result, -1, 1, out=result)))
+        return finish_whole(rest, size, request, get_namespace(result).clip(result, -1, 1, out=result))
 
 
 load = AdcSRUpscaler

@@ -2,6 +2,7 @@
 
 from typing import Any
 
+import numpy as np
 from numpy.typing import NDArray
 
 from image_core.arrays.color import fix_colors
@@ -35,7 +36,7 @@ def read_luma(image: NDArray[Any]) -> Expression:
     return sum_weighted(split_channels(image), LUMA)
 
 
-def pull_back(result: Values, reference: Values, share: Values | float) -> None:
+def pull_back(result: Values, reference: Values, share: Values | float | np.float32) -> None:
     """Move a contiguous result towards a reference, in place. share: of the reference; a plane is stretched."""
     shares = stretch(share, result.shape[:2], 3) if getattr(share, "ndim", 0) else share  # type: ignore[arg-type]
     rows = get_rows(result)

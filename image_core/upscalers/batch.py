@@ -1,14 +1,13 @@
 """Hold what one call of a model is given, and what it returns. Imports no torch."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from image_core.arrays.color import ColorStats
 from image_core.arrays.placement import to_host
 from image_core.device.memory import Size, Workload
-from image_core.engines.interface import Previous
-from image_core.images import ImageArray, Region, Values, peak
+from image_core.images import ImageArray, Region, peak
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -21,11 +20,11 @@ class Request:
     color_stats: temporal smoothing for the AdaIN colour fix. embedding: (1, L, D), in place of the model's own prompt.
     start: a larger, restored image, which is upsampled in its place. is_multi_frame: that was made of several frames,
     so small text is taken from it.
-    mix: gets the upsampled start and a generator's result, and changes that in place before anything else does.
-    regions: only these parts are needed; see `Upscaler.computes_regions`. defers_decoding: see `Prediction`.
+    generator_share: how much of a generator's change to the upsampled start is kept.
+    regions: only these parts are needed; see `Upscaler.computes_regions`.
     deep: the result may have 16 bits whatever the image has, for a later stage.
     noise: the amount found in a single image that was restored, from 0 to 1.
-    prepared: set by `Upscaler.prepare`, for that model alone. is_video: the image is a frame of a video.
+    is_video: the image is a frame of a video.
     """
 
     image: ImageArray
@@ -34,12 +33,15 @@ class Request:
     start: ImageArray | None = None
     is_multi_frame: bool = False
     regions: tuple[Region, ...] = ()
-    defers_decoding: bool = False
     deep: bool = False
-    mix: Callable[[Values, Values], None] | None = None
+    generator_share: float = 1.0
     noise: float = 0.0
-    prepared: Any = None
     is_video: bool = False
+
+    @property
+    def white(self) -> int:
+        """Return the code value of white in the result."""
+        return 65535 if self.deep else peak(self.image)
 
 
 @dataclass(frozen=True)
@@ -63,7 +65,7 @@ class Batch:
     @property
     def white(self) -> int:
         """Return the code value of white in the results."""
-        return 65535 if self.requests[0].deep else peak(self.requests[0].image)
+        return self.requests[0].white
 
     @property
     def color_stats(self) -> list[ColorStats] | None:
@@ -72,27 +74,9 @@ class Batch:
 
 @dataclass(frozen=True)
 class Prediction:
-    """Hold an upscaled image.
-
-    decode: set where the model has stopped at its latent blend. The image is then only a placeholder, and this
-    function blends and returns the result. features: what the next frame's blend needs of this one.
-    finish: set where the request was prepared. The image is then a placeholder too, and this function, which runs no
-    network, returns the result.
-    """
+    """Hold an upscaled image."""
 
     image: ImageArray
-    decode: Callable[[Previous | None], Prediction] | None = None
-    features: Any = None
-    finish: Callable[[], Prediction] | None = None
-
-    @staticmethod
-    def defer(request: Request, finish: Callable[[], Prediction]) -> Prediction:
-        """Leave the CPU's last steps to whoever has prepared a request; without that, take them now."""
-        return finish() if request.prepared is None else Prediction(request.image, finish=finish)
-
-    def complete(self) -> Prediction:
-        """Return the prediction after its `finish`, which may run only once."""
-        return self.finish() if self.finish else self
 
     def download(self) -> Prediction:
         """Return the prediction with an image that any thread may read: an array, or a tensor on CUDA."""

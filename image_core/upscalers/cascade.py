@@ -1,16 +1,15 @@
 """Run a generator that was trained to start from the restored picture, as `lite` was. Imports no torch."""
 
 from dataclasses import replace
-from functools import partial
 from typing import Any
 
 from image_core.arrays.placement import gather
-from image_core.images import ImageArray, Values, factor_between, peak
+from image_core.images import ImageArray, factor_between, peak
 from image_core.options.controls import CALIBRATIONS, given_controls
 from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.arrays import pull_back, quantize, upsample
 from image_core.upscalers.compact import CompactUpscaler
-from image_core.upscalers.interface import Prediction, Request, Size, Upscaler
+from image_core.upscalers.interface import Request, Size, Upscaler
 from image_core.upscalers.restored import RestoredUpscaler, strip_restoration_options
 from image_core.upscalers.traits import BlendProfile
 
@@ -45,29 +44,20 @@ class Cascade(RestoredUpscaler):
         stripped = strip_restoration_options(options)
         return replace(stripped, adaptive=options.adaptive, keep_tones=options.keep_tones)
 
-    def make_model_request(self, request: Request, size: Size) -> Request:  # noqa: ARG002
-        return replace(request, mix=partial(self.combine, request))
+    def make_model_request(self, request: Request, size: Size) -> Request:
+        if not request.is_video:
+            return request
+        return replace(request, generator_share=self.choose_video_share(factor_between(request.image.shape, size)))
 
-    def complete_prediction(self, request: Request, drawn: Prediction) -> Prediction:
+    def combine(self, request: Request, drawn: ImageArray) -> ImageArray:
         """Apply the strength to an image. A video gets it after its temporal stages, from the stage `Strength`."""
         if request.is_video or self.options.base_strength == 1:
             return drawn
-        return Prediction.defer(request, partial(self.apply_strength, request.image, drawn))
-
-    def apply_strength(self, source: ImageArray, drawn: Prediction) -> Prediction:
-        image, source = gather(drawn.complete().download().image, source)
+        image, source = gather(drawn, request.image)
         size = image.shape[0], image.shape[1]
         result = upsample(image, size)
         pull_back(result, upsample(source, size), 1 - self.options.base_strength)
-        return Prediction(quantize(result, peak(image)))
-
-    def combine(self, request: Request, start: Values, result: Values) -> None:
-        """Move the generator's result for a video frame towards the upsampled start, in place."""
-        if not request.is_video:
-            return
-        share = self.choose_video_share(factor_between(request.image.shape, result.shape[:2]))
-        if share < 1:
-            pull_back(result, start, 1 - share)
+        return quantize(result, peak(image))
 
     def choose_video_share(self, factor: float) -> float:
         """Return how much of the generator's change to the start is kept."""

@@ -1,11 +1,9 @@
 """Run any model on a partly restored source and add only its fine detail, as `best` does. Imports no torch."""
 
 from dataclasses import replace
-from functools import partial
 from typing import Any, cast
 
 from image_core.arrays.placement import to_host
-from image_core.engines.interface import Previous
 from image_core.images import ImageArray, with_depth
 from image_core.networks.local_strength.structure import find_remaining_noise, weigh_noise
 from image_core.options.controls import given_controls
@@ -14,7 +12,7 @@ from image_core.upscalers.added_detail import add_detail, make_guide, weigh_deta
 from image_core.upscalers.arrays import restore_tones
 from image_core.upscalers.compact import CompactUpscaler
 from image_core.upscalers.faint_texture import find_texture, read_lumas
-from image_core.upscalers.interface import Prediction, Request, Size, Upscaler
+from image_core.upscalers.interface import Request, Size, Upscaler
 from image_core.upscalers.restored import RestoredUpscaler, strip_restoration_options
 from image_core.upscalers.traits import BlendProfile
 
@@ -39,29 +37,17 @@ class AddedDetail(RestoredUpscaler):
         guide = make_guide(request.image, cast(ImageArray, request.start), weigh_noise(request.noise))
         return replace(request, image=guide, start=None, deep=True, noise=0.0)
 
-    def complete_prediction(self, request: Request, drawn: Prediction) -> Prediction:
-        return Prediction.defer(request, partial(self.add_prediction, request, drawn.download()))
-
-    def add_prediction(self, request: Request, drawn: Prediction) -> Prediction:
-        drawn = drawn.complete()
-        if drawn.decode is not None:
-            return replace(drawn, decode=partial(self.decode_and_add, request, drawn))
-        return replace(drawn, image=self.combine(request, cast(ImageArray, request.start), drawn.download().image))
-
-    def decode_and_add(self, request: Request, drawn: Prediction, previous: Previous | None) -> Prediction:
-        assert drawn.decode is not None
-        return self.add_prediction(request, drawn.decode(previous))
-
-    def combine(self, request: Request, start: ImageArray, result: ImageArray) -> ImageArray:
+    def combine(self, request: Request, drawn: ImageArray) -> ImageArray:
         """Return the start with the detail of the model's result. Controls that are still at auto count as 0."""
         source = request.image
-        weights = weigh_detail(source, result.shape[:2], self.options, request.is_multi_frame, request.regions)
+        start = cast(ImageArray, request.start)
+        weights = weigh_detail(source, drawn.shape[:2], self.options, request.is_multi_frame, request.regions)
         if request.is_multi_frame:
             texture = find_texture(*read_lumas(source, start), given_controls(self.options).get("denoise", 0))
             weights = weights._replace(texture=texture)
         if noisiness := weigh_noise(request.noise):
             weight = weights.weight * (1 - find_remaining_noise(source, start, request.noise))
             weights = weights._replace(weight=weight, plain=weights.plain * (1 - noisiness))
-        combined = add_detail(start, result, source, weights, request.regions)
+        combined = add_detail(start, drawn, source, weights, request.regions)
         combined = combined if request.deep else with_depth(to_host(combined), source.dtype)
         return restore_tones(combined, source) if self.options.keep_tones else combined

@@ -124,8 +124,8 @@ class ClipUpscaler(Upscaler):
 
     def finish_frame(self, result: Values, request: Request) -> ImageArray:
         """Apply the strength and the colour fix to a decoded frame, and round it. Raises NotFiniteError."""
-        batch = Batch([request], (len(result), result.shape[1]), Workload(1, None))
-        return finish_whole(self, batch, request, np.ascontiguousarray(check_finite(result).clip(-1, 1)))
+        size = len(result), result.shape[1]
+        return finish_whole(self, size, request, np.ascontiguousarray(check_finite(result).clip(-1, 1)))
 
     def upscale_clip(self, clip: Clip) -> list[ImageArray]:
         """Upscale one clip alone, in the steps of a video. Raises NotFiniteError or OutOfMemoryError."""

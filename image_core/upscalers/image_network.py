@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 from image_core.arrays.color import fix_colors
 from image_core.arrays.filters import resample_bicubic
 from image_core.arrays.placement import Device, get_device, make_contiguous, make_zeros, move
-from image_core.device.memory import SMALLEST_TILE_PX
+from image_core.device.memory import SMALLEST_TILE_PX, Workload
 from image_core.engines.interface import ImageNetwork
-from image_core.errors import NotFiniteError
+from image_core.errors import numbering_from
 from image_core.images import ImageArray, Region, Values, scale_region
 from image_core.networks.local_strength.degradation import map_strength
 from image_core.upscalers.arrays import pull_back, quantize, upsample
@@ -39,48 +39,41 @@ def upscale_batch(upscaler: Upscaler, batch: Batch, network: ImageNetwork) -> li
 
 
 def predict_each(batch: Batch, upscale: Callable[[Request], ImageArray]) -> list[Prediction]:
-    """Do as `map_requests` for a function that returns an image."""
-    return map_requests(batch, lambda request: Prediction(upscale(request)))
-
-
-def map_requests(batch: Batch, predict: Callable[[Request], Prediction]) -> list[Prediction]:
-    """Predict one request after another. Raises NotFiniteError with the index of the request."""
+    """Upscale one request after another. Raises NotFiniteError with the index of the request."""
     predictions = []
     for index, request in enumerate(batch.requests):
-        try:
-            predictions.append(predict(request))
-        except NotFiniteError as error:
-            raise NotFiniteError(index) from error
+        with numbering_from(index):
+            predictions.append(Prediction(upscale(request)))
     return predictions
 
 
 def upscale_whole(upscaler: Upscaler, batch: Batch, network: ImageNetwork, request: Request) -> ImageArray:
     source = read_source(request, upscaler.find_array_device(batch.size, batch.workload))
-    result = network.run(source, *choose_tiles(upscaler, batch, network.scale), upscaler.progress)
-    return finish_whole(upscaler, batch, request, result)
+    result = network.run(source, *choose_tiles(upscaler, batch.workload, network.scale), upscaler.progress)
+    return finish_whole(upscaler, batch.size, request, result)
 
 
 def read_source(request: Request, device: Device) -> Values:
     return upsample(move(request.image, device), (len(request.image), request.image.shape[1]))
 
 
-def choose_tiles(upscaler: Upscaler, batch: Batch, scale: int) -> tuple[int, int]:
+def choose_tiles(upscaler: Upscaler, workload: Workload, scale: int) -> tuple[int, int]:
     """Return the side and the overlap of tiles, in pixels of a network's input."""
-    return (batch.workload.tile_px or SMALLEST_TILE_PX) // scale, max(1, upscaler.options.tile_overlap_px // scale)
+    return (workload.tile_px or SMALLEST_TILE_PX) // scale, max(1, upscaler.options.tile_overlap_px // scale)
 
 
-def finish_whole(upscaler: Upscaler, batch: Batch, request: Request, result: Values) -> ImageArray:
+def finish_whole(upscaler: Upscaler, size: Size, request: Request, result: Values) -> ImageArray:
     """Resize a network's result to the output, and apply the strength and the colour fix."""
     image, options = request.image, upscaler.options
-    if result.shape[:2] != batch.size:
-        result = resample_bicubic(result, batch.size).clip(-1, 1)
+    if result.shape[:2] != size:
+        result = resample_bicubic(result, size).clip(-1, 1)
     if upscaler.adjusts_output or options.base_strength < 1:
         result = make_contiguous(result)
-        reference = upsample(move(image, get_device(result)), batch.size)
+        reference = upsample(move(image, get_device(result)), size)
         if options.adaptive or options.base_strength < 1:
             pull_back(result, reference, 1 - map_strength(image, options))
         fix_colors(result, reference, upscaler.color_fix, options.keep_tones, request.color_stats)
-    return quantize(result, batch.white)
+    return quantize(result, request.white)
 
 
 def upscale_regions(upscaler: Upscaler, batch: Batch, network: ImageNetwork, request: Request) -> ImageArray:

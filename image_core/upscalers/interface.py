@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import batched
-from typing import TYPE_CHECKING, Any, Protocol, Self, overload, runtime_checkable
+from typing import TYPE_CHECKING, Any, Protocol, Self, cast, overload, runtime_checkable
 
 from image_core.arrays.color import grey_as
 from image_core.arrays.layouts import AnyArray, give_images, take_images
@@ -14,8 +14,8 @@ from image_core.device.installation import require_torch
 from image_core.device.memory import Planner, Size, Workload
 from image_core.device.scheduler import Pending, Scheduler
 from image_core.device.workers import Workers
-from image_core.engines.interface import Engine, Networks
-from image_core.errors import CheckpointError, NotFiniteError
+from image_core.engines.interface import Engine, Networks, Previous
+from image_core.errors import CheckpointError, numbering_from
 from image_core.images import ImageArray, factor_between, scaled_size
 from image_core.options.arguments import check_argument
 from image_core.options.capabilities import Capabilities
@@ -30,6 +30,9 @@ from image_core.upscalers.traits import ATTRIBUTES, Traits
 
 if TYPE_CHECKING:
     import torch
+
+type BatchStep[S, T] = Callable[[Sequence[S], Size, Workload], list[T]]
+"""Gives a result for each item of a batch, for an output size."""
 
 
 @runtime_checkable
@@ -52,6 +55,8 @@ class Upscaler(Traits):
     """Upscale batches of images with a loaded model and its settings. Knows nothing of files or time.
 
     A kind of model is a subclass that implements `forward`. Threads may share an instance.
+    It may also offer `forward` in steps, which a video's stages call: `preprocess`, `infer` and `postprocess`. With a
+    latent, `encode` and `decode` are the two halves of `infer`. Only the model reads the values between its steps.
 
     planner: knows the device and the model's memory per pixel. identity: distinguishes weights and precisions.
     report: called with a message when memory runs short or half precision overflows.
@@ -93,9 +98,33 @@ class Upscaler(Traits):
         """Run the model once. The scheduler retries what runs out of memory or is not finite."""
         raise NotImplementedError
 
-    def prepare(self, request: Request, size: Size) -> Request:  # noqa: ARG002
-        """Do in advance what `forward` needs no network for, so that a GPU need not wait. See `Prediction.finish`."""
+    def forward_requests(self, requests: Sequence[Request], size: Size, workload: Workload) -> list[Prediction]:
+        return self.forward(Batch(requests, size, workload))
+
+    @property
+    def has_steps(self) -> bool:
+        """Return whether `preprocess` and `postprocess` do work that can run beside the networks."""
+        return False
+
+    def preprocess(self, request: Request, size: Size, workload: Workload | None = None) -> Any:  # noqa: ARG002
+        """Return the input of the networks for one image. This runs none of them."""
         return request
+
+    def infer(self, inputs: Sequence[Any], size: Size, workload: Workload) -> list[Any]:
+        """Run the networks on a batch. Any thread may read the outputs. Raises NotFiniteError."""
+        return [prediction.download().image for prediction in self.forward_requests(inputs, size, workload)]
+
+    def postprocess(self, inputs: Any, output: Any) -> ImageArray:  # noqa: ARG002
+        """Return the result of one image. This runs no network, and may overwrite the output."""
+        return cast(ImageArray, output)
+
+    def encode(self, inputs: Sequence[Any], size: Size, workload: Workload) -> list[Any] | None:
+        """Run a batch up to the latent blend; None if the workload has none. Raises NotFiniteError."""
+        raise NotImplementedError
+
+    def decode(self, inputs: Any, latent: Any, previous: Previous | None, workload: Workload) -> tuple[Any, Any]:
+        """Blend a latent with the previous frame. Return the output, and the next frame's `Previous.features`."""
+        raise NotImplementedError
 
     @overload
     def __call__(self, images: AnyArray, size: Size | None = None) -> AnyArray: ...
@@ -137,16 +166,18 @@ class Upscaler(Traits):
         size = size or scaled_size(height, width, self.options.scale)
         if self.workers.is_active:
             return self.submit_each(requests, size)()
-        done: list[Prediction] = []
+        return self.run_batches(self.forward_requests, requests, size)
 
-        def next_batch(workload: Workload) -> list[Prediction]:
-            return self.forward(Batch(requests[len(done) : len(done) + workload.batch], size, workload))
+    def run_batches[S, T](self, step: BatchStep[S, T], items: Sequence[S], size: Size) -> list[T]:
+        """Run a step in this thread, in as many batches as memory requires."""
+        done: list[T] = []
 
-        while len(done) < len(requests):
-            try:
+        def next_batch(workload: Workload) -> list[T]:
+            return step(items[len(done) : len(done) + workload.batch], size, workload)
+
+        while len(done) < len(items):
+            with numbering_from(len(done)):
                 done += self.scheduler.for_stills().run(next_batch, size)
-            except NotFiniteError as error:
-                raise NotFiniteError(len(done) + error.index) from error
         return done
 
     def submit(self, request: Request, size: Size) -> Pending[Prediction]:
@@ -158,16 +189,19 @@ class Upscaler(Traits):
         pending = [self.submit(request, size) for request in requests]
         return lambda: [one.result(index) for index, one in enumerate(pending)]
 
-    def submit_batch(self, requests: Sequence[Request], size: Size) -> Callable[[], list[Prediction]]:
-        """Start one batch, and return a function that waits for it. A GPU or a single worker computes only then."""
-        if not self.workers.is_active or (self.workers.count == 1 and len(requests) == 1):
-            return partial(self.predict, requests, size)
+    def submit_batch[S, T](self, step: BatchStep[S, T], items: Sequence[S], size: Size) -> Callable[[], list[T]]:
+        """Start one batch, and return a function that waits for it. A GPU computes only then."""
+        if not self.workers.is_active:
+            return partial(self.run_batches, step, items, size)
 
-        def call(workload: Workload) -> list[Prediction]:
-            parts = batched(requests, workload.batch, strict=False)  # a shortage of memory lowers the batch
-            return [one for part in parts for one in self.forward(Batch(part, size, workload))]
+        def call(workload: Workload) -> list[T]:
+            parts = batched(items, workload.batch, strict=False)  # a shortage of memory lowers the batch
+            return [one for part in parts for one in step(part, size, workload)]
 
-        return self.scheduler.for_stills().submit(call, size).result
+        submit = partial(self.scheduler.for_stills().submit, call, size)
+        if self.workers.count == 1 and len(items) == 1:  # a single worker starts only when its result is due
+            return lambda: submit().result()
+        return submit().result
 
     def find_array_device(self, size: Size, workload: Workload | None = None) -> Device:
         """Return the GPU on which images of this output size stay around the model's calls; None is the host."""

@@ -2,25 +2,23 @@
 
 import copy
 from collections.abc import Callable, Sequence
-from dataclasses import replace
-from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 import numpy as np
 
-from image_core.arrays.color import average_blocks, fix_colors
+from image_core.arrays.color import average_blocks
 from image_core.arrays.filters import stretch_mask
-from image_core.arrays.placement import Device, copy_array, get_device, make_contiguous, move, pad_to_latent, to_host
+from image_core.arrays.placement import get_device, pad_to_latent, to_host
+from image_core.arrays.steps import run_step
 from image_core.device.memory import Planner, Workload
 from image_core.engines.interface import Networks, Previous, Step, StepNetwork
 from image_core.engines.kernel import runs_without_torch
-from image_core.errors import NotFiniteError
+from image_core.errors import numbering_from
 from image_core.images import LATENT_PX, LEAST_SCALE, ImageArray, Values
 from image_core.networks.local_strength.degradation import measure_degradation_of_image
-from image_core.networks.local_strength.detectors import find_fragile_detail
-from image_core.networks.local_strength.structure import weigh_noise
 from image_core.options.upscale import UpscaleOptions
-from image_core.upscalers.arrays import pull_back, quantize, upsample
+from image_core.upscalers.arrays import upsample
+from image_core.upscalers.finishing import Reference, finish_and_round, make_reference
 from image_core.upscalers.interface import Batch, Prediction, Request, Size, Upscaler
 
 if TYPE_CHECKING:
@@ -33,15 +31,15 @@ if TYPE_CHECKING:
 
 
 class Inputs(NamedTuple):
-    """Hold what is prepared of a request.
+    """Hold a preprocessed request.
 
-    start: the upsampled image. strength: an adaptive one, on the latent. fragile: see `find_fragile_detail`.
+    padded: the upsampled image, as the network takes it. strength: an adaptive one, on the latent.
     """
 
-    start: Values
+    request: Request
     padded: Values
     strength: Values | None
-    fragile: Values
+    reference: Reference
 
 
 class OneStepUpscaler(Upscaler):
@@ -80,6 +78,7 @@ class OneStepUpscaler(Upscaler):
             generator = wrap_generator(cast("Generator", generator), planner.device)
         if create_planner := getattr(generator, "create_planner", None):
             self.planner = create_planner(bytes_per_pixel)
+        self.planner.replays = getattr(generator, "replays", False)
         self.network, self.default_color_fix = cast(StepNetwork, generator), color_fix
         self.text, self.negative, self.prompter, self.prompts = embedding, negative, prompter, prompts
         self.generative, self.protects_detail, self.can_skip_unet = generative, not generative, self.network.sees_image
@@ -119,67 +118,66 @@ class OneStepUpscaler(Upscaler):
                 other.text, other.prompter = other.prompts(options.prompt), None
         return other
 
-    def prepare(self, request: Request, size: Size) -> Request:
-        if type(self).forward is not OneStepUpscaler.forward:  # a user's subclass expects finished predictions
-            return request
-        return replace(request, prepared=self.make_inputs(request, size, None, self.find_array_device(size)))
-
-    def make_inputs(self, request: Request, size: Size, start: Values | None = None, device: Device = None) -> Inputs:
-        """Return the network's inputs. start: in place of the upsampled image."""
-        if start is None:
-            start = upsample(move(request.image if request.start is None else request.start, device), size)
-        strength = self.map_latent_strength(request.image, size) if self.options.adaptive else None
-        image = request.image
-        protects = self.protects_detail and min(size[0] / len(image), size[1] / image.shape[1]) >= LEAST_SCALE
-        fragile = to_host(find_fragile_detail(move(image, device))) if protects else np.zeros((1, 1), np.float32)
-        return Inputs(start, pad_to_latent(start), strength, fragile)
-
-    def get_inputs(self, request: Request, batch: Batch) -> Inputs:
-        """Return the prepared inputs, unless a shortage of memory has moved the frames to the host since."""
-        device = self.find_array_device(batch.size, batch.workload)
-        if request.prepared and (device or get_device(request.prepared.start) is None):
-            return request.prepared
-        return self.make_inputs(request, batch.size, device=device)
-
     def forward(self, batch: Batch) -> list[Prediction]:
-        if not self.workers.is_active:
-            return self.predict_together(batch)
-        # on a CPU, torch is no faster with a batch of frames, and rounds it differently
-        predictions = []
-        for index, request in enumerate(batch.requests):
-            try:
-                predictions += self.predict_together(replace(batch, requests=[request]))
-            except NotFiniteError as error:
-                raise NotFiniteError(index) from error
-        return predictions
+        inputs = [self.preprocess(request, batch.size, batch.workload) for request in batch.requests]
+        outputs = self.infer(inputs, batch.size, batch.workload)
+        return [Prediction(self.postprocess(*pair)) for pair in zip(inputs, outputs, strict=True)]
 
-    def predict_together(self, batch: Batch) -> list[Prediction]:
-        inputs = [self.get_inputs(request, batch) for request in batch.requests]
-        step = self.prepare_step(batch, inputs)
-        if batch.requests[0].defers_decoding:
-            if (latents := self.network.predict_latents(step)) is not None:
-                return [
-                    self.defer_decoding(batch, step, *each)
-                    for each in zip(batch.requests, inputs, latents, strict=True)
-                ]
-            self.scheduler.report_once("note: in tiles, --temporal latent has no feature map and blends as pixel does")
-        white = batch.white
+    @property
+    def has_steps(self) -> bool:
+        return type(self).forward is OneStepUpscaler.forward  # they would bypass that of a user's subclass
 
-        def finish(request: Request, own: Inputs, decoded: Values) -> Prediction:
-            return Prediction(quantize(self.finish(request, own, decoded), white))
+    def preprocess(self, request: Request, size: Size, workload: Workload | None = None) -> Inputs:
+        device = self.find_array_device(size, workload)
+        image = request.image if request.start is None else request.start
+        return self.make_inputs(request, run_step(device, upsample, image if device else to_host(image), size))
 
-        results = zip(batch.requests, inputs, self.network.generate(step), strict=True)
-        return [Prediction.defer(one, partial(finish, one, own, decoded)) for one, own, decoded in results]
+    def make_inputs(self, request: Request, start: Values) -> Inputs:
+        """Return the inputs for an upsampled image."""
+        size = len(start), start.shape[1]
+        image = request.image
+        strength = self.map_latent_strength(image, size) if self.options.adaptive else None
+        protects = self.protects_detail and min(size[0] / len(image), size[1] / image.shape[1]) >= LEAST_SCALE
+        return Inputs(request, pad_to_latent(start), strength, make_reference(request, start, protects))
 
-    def prepare_step(self, batch: Batch, inputs: Sequence[Inputs]) -> Step:
+    def infer(self, inputs: Sequence[Inputs], size: Size, workload: Workload) -> list[Values]:  # noqa: ARG002
+        return self.run_network(self.network.generate, inputs, workload) or []
+
+    def encode(self, inputs: Sequence[Inputs], size: Size, workload: Workload) -> list[Any] | None:  # noqa: ARG002
+        return self.run_network(self.network.predict_latents, inputs, workload)
+
+    def decode(self, inputs: Inputs, latent: Any, previous: Previous | None, workload: Workload) -> tuple[Values, Any]:
+        step = Step([inputs.padded], self.options, workload, is_serial=True, report=self.scheduler.report_once)
+        return self.network.decode_latent(latent, step, previous)
+
+    def postprocess(self, inputs: Inputs, output: Values) -> ImageArray:
+        arguments = output, inputs.reference, self.color_fix, self.options.keep_tones, inputs.request.white
+        if self.color_fix != "none" or self.options.keep_tones:  # these compute partly on the host
+            return finish_and_round(*arguments)
+        return run_step(get_device(output), finish_and_round, *arguments)
+
+    def run_network(
+        self, run: Callable[[Step], Sequence[Any] | None], inputs: Sequence[Inputs], workload: Workload
+    ) -> list[Any] | None:
+        """Return what a method of the network gives for a batch. Raises NotFiniteError."""
+        # on a CPU, torch would round a frame differently in each size of batch
+        count = 1 if self.workers.is_active else len(inputs)
+        results: list[Any] = []
+        for first in range(0, len(inputs), count):
+            with numbering_from(first):
+                part = run(self.prepare_step(inputs[first : first + count], workload))
+            if part is None:
+                return None
+            results += part
+        return results
+
+    def prepare_step(self, inputs: Sequence[Inputs], workload: Workload) -> Step:
         """Return the network's input for a batch."""
         padded = [one.padded for one in inputs]
         strengths = [one.strength for one in inputs if one.strength is not None] or None
-        embedding = self.choose_embedding(batch.requests, [one.start for one in inputs])
+        embedding = self.choose_embedding([one.request for one in inputs], [one.reference.start for one in inputs])
         report = self.scheduler.report_once
-        return Step(
-            padded, self.options, batch.workload, self.progress, strengths, embedding, self.negative, report=report
-        )
+        return Step(padded, self.options, workload, self.progress, strengths, embedding, self.negative, report=report)
 
     def map_latent_strength(self, image: ImageArray, size: Size) -> Values:
         local = measure_degradation_of_image(image) if self.options.adaptive else np.ones((1, 1), np.float32)
@@ -197,41 +195,3 @@ class OneStepUpscaler(Upscaler):
         from image_core.device.transfer import upload_images
 
         return self.prompter(upload_images(starts, self.device))
-
-    def finish(self, request: Request, inputs: Inputs, decoded: Values) -> Values:
-        """Crop a decoded image, protect small text and faces, and fix its colours. Overwrites `decoded`."""
-        start, _, _, fragile = inputs
-        size = len(start), start.shape[1]
-        options = self.options
-        result = make_contiguous(decoded[: size[0], : size[1]])
-        is_fixed = self.color_fix != "none" or options.keep_tones
-        if request.mix:
-            request.mix(start, result)
-        if fragile.any() or is_fixed:
-            reference = start
-            if request.start is not None and not request.is_multi_frame:  # that start has redrawn small text too
-                reference = upsample(move(request.image, get_device(start)), size)
-            if fragile.any():
-                plain = reference
-                if noisiness := weigh_noise(request.noise):  # bicubic would be a patch of noise
-                    plain = copy_array(reference) if is_fixed else reference
-                    pull_back(plain, start, noisiness)
-                pull_back(result, plain, fragile)
-            if is_fixed:
-                fix_colors(result, reference, self.color_fix, options.keep_tones, request.color_stats)
-        return result
-
-    def defer_decoding(self, batch: Batch, step: Step, request: Request, inputs: Inputs, latent: Any) -> Prediction:
-        """Return a placeholder, with the function that decodes the latent of one image later."""
-        size = batch.size
-        white = batch.white
-        step = replace(step, starts=[inputs.padded], progress=lambda _: None, is_serial=True)
-
-        def decode(previous: Previous | None, workload: Workload) -> Prediction:
-            decoded, features = self.network.decode_latent(latent, replace(step, workload=workload), previous)
-            return Prediction(quantize(self.finish(request, inputs, decoded), white), features=features)
-
-        def submit(previous: Previous | None) -> Prediction:
-            return self.scheduler.submit(partial(decode, previous), size).result()
-
-        return Prediction(request.image, decode=submit)

@@ -4,15 +4,16 @@
 """
 
 import copy
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import replace
-from typing import Any, Self, cast
+from typing import Any, NamedTuple, Self, cast
 
 import numpy as np
 
 from image_core.arrays.placement import move
-from image_core.engines.interface import Networks
-from image_core.images import with_depth
+from image_core.device.memory import Workload
+from image_core.engines.interface import Networks, Previous
+from image_core.images import ImageArray, with_depth
 from image_core.options.controls import Controls
 from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.compact import CompactUpscaler
@@ -27,6 +28,13 @@ def strip_restoration_options(options: UpscaleOptions) -> UpscaleOptions:
     """Return the options without those that set the restoration, or how the two results are combined."""
     controls: dict[str, Any] = dict.fromkeys(Controls._fields, "auto")
     return replace(options, strength=1.0, adaptive=False, keep_tones=False, prefilter=None, **controls)
+
+
+class RestoredInputs(NamedTuple):
+    """Hold a request with a start, and what the detail model has preprocessed for it."""
+
+    request: Request
+    of_model: Any
 
 
 class RestoredUpscaler(Upscaler):
@@ -69,9 +77,9 @@ class RestoredUpscaler(Upscaler):
         """Return what the detail model gets for a request with a start."""
         raise NotImplementedError
 
-    def complete_prediction(self, request: Request, drawn: Prediction) -> Prediction:  # noqa: ARG002
+    def combine(self, request: Request, drawn: ImageArray) -> ImageArray:
         """Return the result of a request with a start, from the detail model's."""
-        return drawn
+        raise NotImplementedError
 
     generator = property(lambda self: self.model.generator)
     embedding = property(lambda self: self.model.embedding)
@@ -121,19 +129,37 @@ class RestoredUpscaler(Upscaler):
         noise = found.denoise if found and model.first_stage.restores else 0.0
         return model, replace(request, start=move(start.image, self.find_array_device(size)), noise=noise)
 
-    def prepare(self, request: Request, size: Size) -> Request:
-        if request.start is None:  # the compact network has to run first
-            return request
-        return replace(request, prepared=self.model.prepare(self.make_model_request(request, size), size))
-
     def forward(self, batch: Batch) -> list[Prediction]:
         model, restored = copy.copy(self.model), [self.restore(request, batch.size) for request in batch.requests]
         done = RESTORATION_SHARE if batch.requests[0].start is None else 0.0
         model.progress = lambda share: self.progress(done + (1 - done) * share)
-        requests = [request.prepared or self.make_model_request(request, batch.size) for _, request in restored]
-        predictions = model.forward(replace(batch, requests=requests))
-        pairs = zip(restored, predictions, strict=True)
-        return [own.complete_prediction(request, drawn) for (own, request), drawn in pairs]
+        requests = [self.make_model_request(request, batch.size) for _, request in restored]
+        pairs = zip(restored, model.forward(replace(batch, requests=requests)), strict=True)
+        return [Prediction(own.combine(request, drawn.download().image)) for (own, request), drawn in pairs]
+
+    @property
+    def has_steps(self) -> bool:
+        return self.model.has_steps or not self.model.has_latent  # see `OneStepUpscaler.has_steps`
+
+    def preprocess(self, request: Request, size: Size, workload: Workload | None = None) -> RestoredInputs:
+        """Preprocess a request with a start."""
+        return RestoredInputs(request, self.model.preprocess(self.make_model_request(request, size), size, workload))
+
+    def infer(self, inputs: Sequence[RestoredInputs], size: Size, workload: Workload) -> list[Any]:
+        model = self.model.with_callbacks(self.model.report, self.progress)
+        return model.infer([one.of_model for one in inputs], size, workload)
+
+    def encode(self, inputs: Sequence[RestoredInputs], size: Size, workload: Workload) -> list[Any] | None:
+        model = self.model.with_callbacks(self.model.report, self.progress)
+        return model.encode([one.of_model for one in inputs], size, workload)
+
+    def decode(
+        self, inputs: RestoredInputs, latent: Any, previous: Previous | None, workload: Workload
+    ) -> tuple[Any, Any]:
+        return self.model.decode(inputs.of_model, latent, previous, workload)
+
+    def postprocess(self, inputs: RestoredInputs, output: Any) -> ImageArray:
+        return self.combine(inputs.request, self.model.postprocess(inputs.of_model, output))
 
 
 def get_first_stage(model: Upscaler) -> CompactUpscaler | None:

@@ -26,7 +26,8 @@ from image_core.generator import Unsure
 from image_core.images import LATENT_PX, ImageArray, Values, peak, scaled_size, to_tensor
 from image_core.options.upscale import Draws
 from image_core.upscalers.arrays import upsample
-from image_core.upscalers.interface import Batch, Request, Size, Upscaler
+from image_core.upscalers.finishing import finish_image
+from image_core.upscalers.interface import Request, Size, Upscaler
 from image_core.upscalers.one_step import OneStepUpscaler
 from image_core.upscalers.restored import RestoredUpscaler, find_one_step
 
@@ -99,10 +100,9 @@ def draw_noise(
 def run_draw(
     model: OneStepUpscaler, request: Request, start: Values, noise: torch.Tensor | None, workload: Workload
 ) -> Values:
-    size = len(start), start.shape[1]
-    inputs = model.make_inputs(request, size, start)
-    step = model.prepare_step(Batch([request], size, workload), [inputs])
-    return model.finish(request, inputs, model.network.generate(replace(step, noise=noise))[0]).clip(-1, 1)
+    inputs = model.make_inputs(request, start)
+    [decoded] = model.network.generate(replace(model.prepare_step([inputs], workload), noise=noise))
+    return finish_image(decoded, inputs.reference, model.color_fix, model.options.keep_tones).clip(-1, 1)
 
 
 def estimate_noise(image: ImageArray) -> float:

@@ -167,4 +167,9 @@ def start_chain(source: ArraySource, plan: VideoPlan, upscaler: Upscaler, is_liv
         with naming_arguments(), workers, closing(pipeline.frames()) as numbered:
             yield from source.give_results((frame for _, frame in numbered), output)
 
-    return run_in_step(compute()) if is_live else compute()
+    results = run_in_step(compute()) if is_live else compute()
+    if upscaler.device_type != "cuda":
+        return results
+    from image_core.device.session import use_default_stream
+
+    return use_default_stream(results, upscaler.planner.device)

@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.arrays.expression import read_plane
-from image_core.arrays.placement import Device, gather, get_device, move, repeat, stack
+from image_core.arrays.placement import gather, get_device, get_namespace, make_zeros, move, repeat, stack
 from image_core.images import Values
 from image_core.kernel.array_layers import allocate_array
 from image_core.kernel.usable import shared_binding
@@ -42,6 +42,8 @@ def warp(image: NDArray, flow: Flow, interpolation: int = cv2.INTER_CUBIC) -> ND
 
 def measure_length(x: NDArray, y: NDArray) -> NDArray:
     """Return vector lengths in float32, the same in every run: OpenCV's rounding depends on memory alignment."""
+    if get_device(x):
+        return get_namespace(x).hypot(x, y)
     aligned_x, aligned_y, lengths = (allocate_array(*x.shape) for _ in range(3))
     aligned_x[...] = x
     aligned_y[...] = y
@@ -63,18 +65,22 @@ def find_inside(flow: Flow) -> Values:
     return mask_inside(flow, get_positions(*flow.shape[:2]) + flow)
 
 
-def resize_flow(flow: Flow, height: int, width: int, device: Device = None) -> Flow:
-    """Return a flow on a grid of another size, in the pixels of that grid, and on a device."""
+def resize_flow(flow: Flow, height: int, width: int) -> Flow:
+    """Return a flow on a grid of another size, in the pixels of that grid."""
     rows, columns = flow.shape[:2]
-    scales = np.full((columns, 2), (width / columns, height / rows), np.float32)  # NumPy is slow with pairs
-    return resize(move(flow * scales, device), (height, width))
+    scales = make_zeros((columns, 2), "float32", get_device(flow))  # NumPy is slow with pairs
+    scales[:, 0] += width / columns
+    scales[:, 1] += height / rows
+    return resize(flow * scales, (height, width))
 
 
 def resize_to_blocks(motion: Sequence[Values], shape: tuple[int, ...]) -> Values:
     """Bring three planes to the blocks of another: flow right and down, in pixels of their own grid, and share."""
-    blocks, (rows, columns) = np.empty((3, *(-(-side // BLOCK_PX) for side in shape)), np.float32), motion[0].shape
+    rows, columns = motion[0].shape
+    size = tuple(-(-side // BLOCK_PX) for side in shape)
+    blocks = make_zeros((3, *size), "float32", get_device(motion[0]))
     for plane, scale, result in zip(motion, (shape[1] / columns, shape[0] / rows, 1), blocks, strict=True):
-        np.multiply(plane if plane.shape == result.shape else cv2.resize(plane, result.shape[::-1]), scale, out=result)
+        get_namespace(plane).multiply(plane if plane.shape == size else resize(plane, size), scale, out=result)
     return blocks
 
 

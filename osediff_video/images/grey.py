@@ -8,7 +8,8 @@ from numpy.typing import NDArray
 
 from image_core.arrays.expression import mix, read_plane
 from image_core.arrays.filters import make_nearest_filter
-from image_core.arrays.placement import get_device, move, split_channels
+from image_core.arrays.placement import get_device, split_channels
+from image_core.arrays.steps import run_step
 from image_core.upscalers.arrays import read_luma
 from osediff_video.opencv import merge_planes, resize
 from osediff_video.types import ImageArray
@@ -29,14 +30,18 @@ def keep_grey(source: ImageArray, result: ImageArray) -> ImageArray:
     """
     if colored(source[::3, ::3]).mean() > COLORED_SHARE:
         return result
+    return run_step(get_device(result), take_chroma, source, result, cv2.dilate(colored(source), MARGIN))
+
+
+def take_chroma(source: ImageArray, result: ImageArray, has_color: NDArray[np.uint8]) -> ImageArray:
+    """Return the result with the source's chroma, except where that has colour."""
     size = result.shape[:2]
     grey = read_luma(result).compute()
     source_grey = read_luma(source).compute()
-    has_color = cv2.dilate(colored(source), MARGIN)
     mask = read_plane(has_color, *map(make_nearest_filter, has_color.shape, size))
     channels = []
     for own, plain in zip(split_channels(result), split_channels(source), strict=True):
-        fixed = read_plane(resize(move(plain - source_grey, get_device(result)), size, "bicubic")) + grey
+        fixed = read_plane(resize((read_plane(plain) - source_grey).compute(), size, "bicubic")) + grey
         channels.append(mix(fixed, own, mask).compute(8 * result.itemsize))
     return merge_planes(channels)
 

@@ -5,23 +5,28 @@ from contextlib import ExitStack, closing
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import islice
+from typing import TYPE_CHECKING
 
-import numpy as np
-
-from image_core.images import resize_bicubic, with_depth
+from image_core.device.memory import is_out_of_memory
+from image_core.errors import NotFiniteError
 from image_core.upscalers.interface import Upscaler
-from osediff_video.media.writing.encoder import EncoderPlan
-from osediff_video.media.writing.levels import strip_frame
 from osediff_video.media.yuv import depth_of, planar_format
 from osediff_video.pipeline.analysis import Analysis
+from osediff_video.pipeline.finishing import finish_frame, round_frame
+from osediff_video.pipeline.recovery import RetryError, Rewindable, relieve_gpu
 from osediff_video.planning.plan import VideoPlan
-from osediff_video.prefetch import QUEUE_BYTES, prefetch
+from osediff_video.prefetch import QUEUE_BYTES, Prefetcher, is_in_step, prefetch
 from osediff_video.sources.bookmarks import Bookmarks
 from osediff_video.sources.loop import close_loop, is_looping
 from osediff_video.stage import Format, Stage, compute_output_format
 from osediff_video.stages.pace import Pace
-from osediff_video.types import Frame, Planes
+from osediff_video.stages.prefilter import Prefilter
+from osediff_video.stages.recurrent.stage import Restore
+from osediff_video.types import Frame
 from osediff_video.warmup import NEVER, Driver, Link, Span
+
+if TYPE_CHECKING:
+    from image_core.device.session import GpuSession
 
 Numbered = tuple[int, Frame]
 """A frame and the number of its segment."""
@@ -33,7 +38,7 @@ QUEUE_SHARE = 1 / 30
 """Of the model's room on a GPU, for each queue there. All of them then take about half of what the model leaves."""
 
 LEAST_ON_GPU = 4
-"""Frames in a queue, memory permitting: stages wait for the GPU at different times."""
+"""Frames in a queue, memory permitting: its threads wait at different times."""
 
 MOST_KEPT = 4
 """The context of a stage is kept, which saves its warm-up where a scene or the video ends, up to so many results."""
@@ -45,6 +50,8 @@ class Pipeline:
 
     upscaler: the model, for its device and threads. pace: the deadlines of live video; None where frames can wait.
     downloads: False leaves results on the GPU that has made them.
+    rewinds: after a failure on a CUDA GPU it goes on from the source frames that it keeps; False raises RetryError.
+    defers_checks: False checks each result of a network for NaN at once, and not with the frame's download.
     """
 
     plan: VideoPlan
@@ -53,11 +60,18 @@ class Pipeline:
     upscaler: Upscaler
     pace: Pace | None = None
     downloads: bool = True
+    rewinds: bool = True
+    defers_checks: bool = True
 
     @property
     def context_frames(self) -> int:
         """Return how many frames before a segment the stages need."""
         return sum(stage.context for stage in self.stages)
+
+    @property
+    def is_resident(self) -> bool:
+        """Return whether the frames stay on a GPU between the stages."""
+        return self.upscaler.is_on_gpu and self.upscaler.find_array_device(self.plan.upscaled_size) is not None
 
     @property
     def lookahead_frames(self) -> int:
@@ -77,50 +91,113 @@ class Pipeline:
         for_encoder: leaves the rounding to 8-bit YUV to the encoder, which dithers.
         """
         plan = self.plan
-        spans = [Span(start, NEVER if end is None else end, plan.segment_frames)]
-        for stage in reversed(self.stages):
-            spans.insert(0, spans[0].needed_by(stage))
+        span = Span(start, NEVER if end is None else end, plan.segment_frames)
         bookmarks = bookmarks or Bookmarks(plan.segment_frames, self.lead_frames)
-        first = max(0, spans[0].start)
+        first = max(0, start - self.context_frames)
         marked = self.analysis.frames(first, start, bookmarks, self.pace.clock if self.pace else None)
         with ExitStack() as stack:
             for stage in self.stages:
                 stack.enter_context(stage.running())
             stack.enter_context(closing(marked))
             loops = plan.options.interpolates and is_looping(plan.source, plan.options)
-            needed = islice(close_loop(marked, plan.source) if loops else marked, spans[0].end - first)
-            for frame in stack.enter_context(closing(self.connect(needed, spans[1:], for_encoder))):
+            count = span.end + self.lookahead_frames - first
+            needed = islice(close_loop(marked, plan.source) if loops else marked, count)
+            if self.upscaler.device_type != "cuda":
+                results = self.connect(needed, span, for_encoder)
+            elif self.rewinds:
+                results = self.run_rewinding(needed, span, for_encoder)
+            else:
+                results = self.run_on_cuda(needed, span, for_encoder)
+            for frame in stack.enter_context(closing(results)):
                 yield frame.index // plan.segment_frames, frame
 
-    def connect(self, frames: Iterator[Frame], spans: Sequence[Span], for_encoder: bool) -> Generator[Frame]:
+    def run_rewinding(self, frames: Iterator[Frame], span: Span, for_encoder: bool) -> Generator[Frame]:
+        """Do as `run_on_cuda`, and after a failure start all stages again at the last result."""
+        pipeline = self
+        last: Frame | None = None
+        with ExitStack() as stack:
+            # closing the failed stages would cancel a source that their thread reads
+            source = Rewindable(frames if is_in_step() else stack.enter_context(closing(Prefetcher(frames, 1))))
+            while True:
+                done = last
+                rest = replace(span, start=done.index) if done else span
+                try:
+                    with closing(pipeline.run_on_cuda(source.read(), rest, for_encoder)) as results:
+                        for frame in results:
+                            if done is None or (frame.index, frame.pts) > (done.index, done.pts):
+                                last = frame
+                                source.forget_before(frame.index - self.context_frames)
+                                yield frame
+                    return
+                except RetryError as retry:
+                    pipeline = replace(pipeline, defers_checks=pipeline.defers_checks and not retry.has_overflowed)
+
+    def run_on_cuda(self, frames: Iterator[Frame], span: Span, for_encoder: bool) -> Generator[Frame]:
+        """Do as `connect`, with graphs and deferred checks. Raises RetryError once it has made room, if need be."""
+        from image_core.device.session import GpuSession
+
+        model = self.upscaler
+        # a large model gains nothing, and live video has to know how long a frame takes
+        defers = self.defers_checks and self.is_resident and not (model.generative or self.pace)
+        replays = model.planner.has_room_for_graphs(self.plan.upscaled_size)
+        with closing(GpuSession(model.planner.device, replays, defers)) as session:
+            try:
+                yield from self.connect(frames, span, for_encoder, session)
+                return
+            except Exception as error:
+                if not (isinstance(error, RuntimeError) and is_out_of_memory(error)):
+                    # NaN may also have reached the host, and made a stage fail there
+                    if defers and (isinstance(error, NotFiniteError) or session.has_overflowed()):
+                        raise RetryError(has_overflowed=True) from None
+                    raise
+        others = [stage.model for stage in self.stages if isinstance(stage, Restore | Prefilter)]
+        relieve_gpu(model, others, self.plan.upscaled_size)
+        raise RetryError(has_overflowed=False)
+
+    def connect(
+        self, frames: Iterator[Frame], span: Span, for_encoder: bool, session: "GpuSession | None" = None
+    ) -> Generator[Frame]:
         """Connect the stages, with a thread and a queue between two where the device and the frame's size allow."""
+        spans = [span]
+        for stage in reversed(self.stages[1:]):
+            spans.insert(0, spans[0].needed_by(stage))
+        enqueue = partial(self.enqueue, session=session)
         source = current = self.plan.source_format
-        on_device = [number for number, stage in enumerate(self.stages) if stage.uses_device] or [0]
-        for number, (stage, span) in enumerate(zip(self.stages, spans, strict=True)):
+        for number, stage in enumerate(self.stages):
             before, after = (count_frame_bytes(self.stages[:count], source) for count in (number, number + 1))
-            # two threads on an Apple GPU end the process, in torch 2.14
-            if (
-                number
-                and stage.own_thread
-                and not (on_device[0] < number <= on_device[-1] and self.upscaler.device_type == "mps")
-            ):
-                frames = self.enqueue(frames, before, max(stage.queued_frames, self.stages[number - 1].queued_frames))
+            if self.has_own_thread(number):
+                frames = enqueue(frames, before, max(stage.queued_frames, self.stages[number - 1].queued_frames))
             current = stage.output(current)
             is_retimed = current.frame_rate != source.frame_rate
             keeps_context = stage.context * before <= MOST_KEPT * after
             is_users = any(stage is one for one in self.plan.stages)
-            frames = Driver(Link(stage, span, current, is_retimed, keeps_context, is_users), frames).results()
+            frames = Driver(Link(stage, spans[number], current, is_retimed, keeps_context, is_users), frames).results()
         bit_depth = max(current.bit_depth, depth_of(self.plan.encoder.pix_fmt))
         if for_encoder and bit_depth == 8 and planar_format(self.plan.encoder.pix_fmt):
             bit_depth = 16
-        queued = self.enqueue(frames, count_frame_bytes(self.stages, source), self.stages[-1].queued_frames)
+        if not (self.is_resident and self.stages[-1].is_asynchronous):
+            frames = enqueue(frames, count_frame_bytes(self.stages, source), self.stages[-1].queued_frames)
         encoder = self.plan.encoder.intermediate if for_encoder else None
-        finish = partial(finish_frame, bit_depth=bit_depth, encoder=encoder, downloads=self.downloads)
-        finished = map_and_close(finish, queued)
+        rounding = partial(round_frame, bit_depth=bit_depth, encoder=encoder, downloads=self.downloads, session=session)
+        transfers = map_and_close(rounding, frames)
         result_bytes = count_picture_bytes(source, source.bit_depth) + count_picture_bytes(current, bit_depth)
-        return self.enqueue(finished, result_bytes, MOST_FOR_ENCODER)
+        if self.is_resident:
+            transfers = enqueue(transfers, result_bytes, MOST_FOR_ENCODER)
+        return enqueue(map_and_close(finish_frame, transfers), result_bytes, MOST_FOR_ENCODER)
 
-    def enqueue[T](self, items: Iterator[T], item_bytes: int, most: int) -> Generator[T]:
+    def has_own_thread(self, number: int) -> bool:
+        """Return whether a stage runs in another thread than the one before it."""
+        stage = self.stages[number]
+        if not number or not stage.own_thread:
+            return False
+        if self.upscaler.device_type == "mps":  # two threads on an Apple GPU end the process, in torch 2.14
+            on_device = [place for place, one in enumerate(self.stages) if one.uses_device] or [0]
+            return not on_device[0] < number <= on_device[-1]
+        return not (self.is_resident and stage.is_asynchronous and self.stages[number - 1].is_asynchronous)
+
+    def enqueue[T](
+        self, items: Iterator[T], item_bytes: int, most: int, session: "GpuSession | None" = None
+    ) -> Generator[T]:
         """Compute items in a thread of their own, unless a queue has no room for one."""
 
         def compute() -> Generator[T]:
@@ -128,11 +205,12 @@ class Pipeline:
             yield from items
 
         room_bytes = QUEUE_BYTES
-        if self.upscaler.is_on_gpu and self.upscaler.find_array_device(self.plan.upscaled_size):
+        if self.is_resident:
             room_bytes = int(QUEUE_SHARE * self.upscaler.planner.room_bytes)
             most = most if self.pace else max(most, LEAST_ON_GPU)
         depth = min(most, room_bytes // item_bytes)
-        return prefetch(compute(), depth) if depth else compute()
+        computed = session.drive(compute()) if session else compute()
+        return prefetch(computed, depth) if depth else computed
 
 
 def count_frame_bytes(stages: Sequence[Stage], source: Format) -> int:
@@ -152,20 +230,3 @@ def map_and_close[T](work: Callable[..., T], items: Iterable[object]) -> Generat
     finally:
         if isinstance(items, Generator):
             items.close()
-
-
-def finish_frame(frame: Frame, bit_depth: int, encoder: EncoderPlan | None = None, downloads: bool = True) -> Frame:
-    """Round a frame and bring it to the host, drop what only stages need, and resize its alpha.
-
-    encoder: a frame on a GPU is converted for it there, so that only its planes come down.
-    """
-    result = replace(strip_frame(frame), pixels=frame.quantize(bit_depth))
-    if encoder and result.device and (planes := encoder.round_planes(result)):
-        result = replace(result, pixels=planes)
-    if downloads:
-        result = replace(result, pixels=result.samples)
-    if frame.alpha is None:
-        return result
-    samples = result.rounded.y if isinstance(result.rounded, Planes) else result.rounded
-    dtype = np.uint8 if samples.itemsize == 1 else np.uint16
-    return replace(result, alpha=with_depth(resize_bicubic(frame.alpha, *frame.size), dtype))

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -11,7 +11,8 @@ from numpy.typing import NDArray
 from image_core.arrays.color import fix_plane_colors
 from image_core.arrays.expression import mix, read_plane, sum_weighted
 from image_core.arrays.filters import stretch
-from image_core.arrays.placement import Device, make_contiguous, move, move_together, repeat, stack, to_host
+from image_core.arrays.placement import Device, make_contiguous, move, repeat, stack, to_host
+from image_core.arrays.steps import run_step
 from image_core.images import ImageArray
 from image_core.networks.compact.doubler import Doubled, Floats
 from image_core.networks.local_strength.degradation import measure_degradation
@@ -20,7 +21,7 @@ from image_core.upscalers.compact_images import add_source_chroma
 from osediff_video.media.writing.samples import planes_of
 from osediff_video.opencv import merge_planes
 from osediff_video.planes.resampling import Layout, make_layout, read_resampled, resample
-from osediff_video.planes.yuv import read_resized, resize_plane
+from osediff_video.planes.yuv import halve_size, read_resized, resize_plane
 from osediff_video.types import ColorTags, Frame, Planes
 from osediff_video.types.color import BT709, FULL_RGB, get_conversion
 from osediff_video.types.frame import Samples, Unrounded, reduce_depth
@@ -60,6 +61,14 @@ def convert_for_network(planes: Planes) -> tuple[Floats, Floats]:
     cells = make_layout([side // 2 for side in padded], size, (2, 2), CENTER)
     chroma = stack([resample_source(planes, index, cells) for index in (1, 2)])
     return resample_source(planes, 0, make_layout(padded, size)), chroma
+
+
+class PlacedPlane(NamedTuple):
+    """Hold Y, U or V with its place on the picture. unit: see `get_unit`."""
+
+    plane: NDArray[Any]
+    layout: Layout
+    unit: int
 
 
 @dataclass(frozen=True)
@@ -124,11 +133,8 @@ class Picture(Unrounded):
     def to_rgb(self) -> ImageArray:
         if self.is_adjusted:
             return Frame(pixels=self.quantize(16)).rgb
-        full = self.grid.layouts[0]
-        restored = self.list_restored()
-        yuv = [resample(*own, full) for own in restored]
-        yuv += [resample_source(self.placed, index, full) for index in range(len(restored), 3)]
-        return merge_planes([sum_weighted(yuv, row[:3], row[3]).compute(16) for row in self.rgb_matrix])
+        planes = self.add_source_planes(self.list_restored())
+        return run_step(self.device, resample_to_rgb, planes, self.grid.layouts[0], self.rgb_matrix.tolist())
 
     @property
     def rgb_matrix(self) -> NDArray[np.float64]:
@@ -143,21 +149,13 @@ class Picture(Unrounded):
         row = get_conversion(color, own, color, max(bit_depth, own))[index]
         return float(row[index] * get_unit(self.planes)), float(row[3])
 
-    def reduce_result(self) -> tuple[Sequence[Floats], Sequence[Floats]]:
-        """Return Y, U and V as the network has read them, and its result at that size, on the host."""
-        assert self.doubled is not None
-        luma, chroma = convert_for_network(self.planes)
-        source = luma, *chroma
-        pairs = zip((self.doubled[0], *self.doubled[1]), source, strict=True)
-        return source, move_together([resize_plane(made, plane.shape) for made, plane in pairs], None)
+    def reduce_result(self) -> list[Floats]:
+        """Return Y, U and V of the network's result, at the sizes that it has read."""
+        return run_step(self.device, halve_planes, self.doubled)
 
     def add_changes(self, changes: Sequence[Floats | None]) -> Picture:
         """Add planes of those sizes to the network's result."""
-        assert self.doubled is not None
-        pairs = zip((self.doubled[0], *self.doubled[1]), changes, strict=True)
-        y, u, v = (a if b is None else (read_resized(b, a.shape) + a).compute() for a, b in pairs)
-        keeps_chroma = changes[1] is None and changes[2] is None
-        return replace(self, doubled=(y, self.doubled[1] if keeps_chroma else stack([u, v])))
+        return replace(self, doubled=run_step(self.device, add_to_doubled, self.doubled, changes))
 
     def read_source_rgb(self) -> ImageArray:
         return self.planes.rgb
@@ -203,6 +201,12 @@ class Picture(Unrounded):
             layers.append(((read_plane(plane) * (1 / get_unit(self.planes))).compute(), own))
         return layers
 
+    def add_source_planes(self, restored: Sequence[tuple[Any, Layout]]) -> list[PlacedPlane]:
+        """Return Y, U and V: the first ones from the network's result, and the others from the source."""
+        rest = [locate_plane(self.planes, index) for index in range(len(restored), 3)]
+        unit = get_unit(self.planes)
+        return [PlacedPlane(*own, 1) for own in restored] + [PlacedPlane(*own, unit) for own in rest]
+
     def quantize(self, bit_depth: int) -> Samples:
         restored = self.list_restored()
         targets = self.grid.layouts
@@ -211,29 +215,41 @@ class Picture(Unrounded):
             pairs = [(plane, resample_source(self.placed, index, targets[index])) for index, plane in enumerate(made)]
             adjusted = apply_strength_and_colors(pairs, self)
             restored = list(zip(adjusted, targets, strict=False))
-        rounded = [self.resample_and_round(*own, index, bit_depth) for index, own in enumerate(restored)]
-        return self.complete(rounded, bit_depth)
-
-    def resample_and_round(
-        self, plane: NDArray[Any], own: Layout, index: int, bit_depth: int, unit: int = 1
-    ) -> NDArray[Any]:
-        """Resample Y, U or V to the output and round it. unit: the plane's code values for one of 8 bits."""
-        (gain, offset), target = self.get_coding(index, bit_depth), self.grid.layouts[index]
-        depth = max(bit_depth, self.planes.bit_depth)
-        return (read_resampled(plane, own, target) * (gain / unit) + offset).compute(depth)
-
-    def complete(self, finished: list[NDArray[Any]], bit_depth: int) -> Samples:
-        """Return the picture. finished: its first planes; the others are resampled from the source's."""
-        planes, grid = self.planes, self.grid
-        rest = [
-            self.resample_and_round(*locate_plane(self.placed, i), i, bit_depth, get_unit(planes))
-            for i in range(len(finished), 3)
-        ]
-        y, u, v = finished + rest
-        made = Planes(y, u, v, max(bit_depth, planes.bit_depth), planes.color, grid.subsampling, grid.siting)
+        planes = self.planes
+        grid = self.grid
+        codings = [self.get_coding(index, bit_depth) for index in range(3)]
+        depth = max(bit_depth, planes.bit_depth)
+        y, u, v = run_step(self.device, resample_and_round, self.add_source_planes(restored), targets, codings, depth)
+        made = Planes(y, u, v, depth, planes.color, grid.subsampling, grid.siting)
         if not self.is_rgb:
             return made
         return reduce_depth(made.rgb) if bit_depth <= 8 else made.rgb
+
+
+def resample_to_rgb(planes: Sequence[PlacedPlane], target: Layout, matrix: Sequence[Sequence[float]]) -> ImageArray:
+    yuv = [resample(plane, layout, target, 1 / unit) for plane, layout, unit in planes]
+    return merge_planes([sum_weighted(yuv, row[:3], row[3]).compute(16) for row in matrix])
+
+
+def resample_and_round(
+    planes: Sequence[PlacedPlane], targets: Sequence[Layout], codings: Sequence[tuple[float, float]], bit_depth: int
+) -> list[NDArray[Any]]:
+    """Return Y, U and V on their grids. codings: see `Picture.get_coding`."""
+    return [
+        (read_resampled(plane, layout, target) * (gain / unit) + offset).compute(bit_depth)
+        for (plane, layout, unit), target, (gain, offset) in zip(planes, targets, codings, strict=True)
+    ]
+
+
+def halve_planes(doubled: Doubled) -> list[Floats]:
+    return [resize_plane(plane, halve_size(plane.shape)) for plane in (doubled[0], *doubled[1])]
+
+
+def add_to_doubled(doubled: Doubled, changes: Sequence[Floats | None]) -> Doubled:
+    pairs = zip((doubled[0], *doubled[1]), changes, strict=True)
+    y, u, v = (a if b is None else (read_resized(b, a.shape) + a).compute() for a, b in pairs)
+    keeps_chroma = changes[1] is None and changes[2] is None
+    return y, doubled[1] if keeps_chroma else stack([u, v])
 
 
 def apply_strength_and_colors(pairs: list[tuple[Floats, Floats]], picture: Picture) -> list[Floats]:

@@ -1,6 +1,6 @@
 """Read and change a picture as luma and chroma, whether it has planes or is RGB."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 import cv2
@@ -9,7 +9,8 @@ from numpy.typing import NDArray
 
 from image_core.arrays.expression import Expression, read_plane, sum_weighted
 from image_core.arrays.filters import make_bicubic_filter, read_area_mean
-from image_core.arrays.placement import get_device, get_rows, move, move_together, to_host
+from image_core.arrays.placement import get_device, get_rows, move, start_download
+from image_core.arrays.steps import run_step
 from image_core.images import ImageArray, get_white
 from osediff_video.opencv import merge_planes, resize
 from osediff_video.types import ColorTags, Frame, Planes
@@ -23,15 +24,32 @@ CODING = ColorTags(BT709, BT709, BT709, full_range=True).coding(8)[:3, :3]
 
 def read_yuv(frame: Frame, size: tuple[int, int]) -> list[Floats]:
     """Return on the host luma of `size`, from 0 for black to 255, and both chroma planes at half of that, around 0."""
-    half = (size[0] + 1) // 2, (size[1] + 1) // 2
-    if not isinstance(planes := frame.rounded, Planes):
-        small = to_host(resize_plane(planes, size)).astype(np.float32)
-        y, u, v = cv2.split(cv2.transform(small, CODING / get_white(planes)))
-        return [np.asarray(y, np.float32), resize_plane(u, half), resize_plane(v, half)]
+    return list(start_reading_yuv(frame, size)())
+
+
+def start_reading_yuv(frame: Frame, size: tuple[int, int]) -> Callable[[], Sequence[Floats]]:
+    """Begin `read_yuv`, and return a function that waits for the result in any thread."""
+    if isinstance(frame.rounded, Planes):
+        return start_download(run_step(frame.device, reduce_planes, frame.rounded, size))
+    wait = start_download([run_step(frame.device, resize_plane, frame.rounded, size)])
+    return lambda: convert_to_yuv(wait()[0])
+
+
+def halve_size(size: Sequence[int]) -> tuple[int, int]:
+    return (size[0] + 1) // 2, (size[1] + 1) // 2
+
+
+def reduce_planes(planes: Planes, size: tuple[int, int]) -> list[Floats]:
+    half = halve_size(size)
     gains, zeros = get_units(planes)
     parts = zip((planes.y, planes.u, planes.v), (size, half, half), gains, zeros, strict=True)
-    yuv = [((read_resized(plane, shape) - zero) * (1 / gain)).compute() for plane, shape, gain, zero in parts]
-    return list(move_together(yuv, None))
+    return [((read_resized(plane, shape) - zero) * (1 / gain)).compute() for plane, shape, gain, zero in parts]
+
+
+def convert_to_yuv(image: ImageArray) -> list[Floats]:
+    half = halve_size(image.shape)
+    y, u, v = cv2.split(cv2.transform(image.astype(np.float32), CODING / get_white(image)))
+    return [np.asarray(y, np.float32), resize_plane(u, half), resize_plane(v, half)]
 
 
 def add_changes(frame: Frame, changes: Sequence[Floats | Expression]) -> Frame:
@@ -39,14 +57,18 @@ def add_changes(frame: Frame, changes: Sequence[Floats | Expression]) -> Frame:
 
     An expression must have the size of its plane.
     """
-    if not isinstance(planes := frame.rounded, Planes):
-        return replace(frame, image=add_to_image(planes, changes))
+    is_step = not any(isinstance(change, Expression) for change in changes)
+    add = add_to_planes if isinstance(frame.rounded, Planes) else add_to_image
+    return replace(frame, pixels=run_step(frame.device if is_step else None, add, frame.rounded, changes))
+
+
+def add_to_planes(planes: Planes, changes: Sequence[Floats | Expression]) -> Planes:
     deep = planes.converted(16, planes.color, planes.subsampling, planes.siting)
     result = [deep.y, deep.u, deep.v]
     for index, (change, gain) in enumerate(zip(changes, get_units(deep)[0], strict=False)):
-        added = read_resized(change, result[index].shape) if isinstance(change, np.ndarray) else change
+        added = change if isinstance(change, Expression) else read_resized(change, result[index].shape)
         result[index] = (added * gain + result[index]).compute(16)
-    return replace(frame, planes=replace(deep, y=result[0], u=result[1], v=result[2]))
+    return replace(deep, y=result[0], u=result[1], v=result[2])
 
 
 def add_to_image(image: ImageArray, changes: Sequence[Floats | Expression]) -> ImageArray:

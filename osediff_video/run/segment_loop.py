@@ -9,12 +9,14 @@ from typing import NamedTuple
 
 from image_core.device.memory import trim_heap
 from image_core.reporting.activity import announce, doing
+from osediff_video.files.suffixes import PIPE
 from osediff_video.job.encoder_pace import could_use_hardware, count_encoders, with_encoder_hint
 from osediff_video.job.folder import Job
 from osediff_video.media.writing.background import BackgroundWriter
 from osediff_video.media.writing.segment import Segment
 from osediff_video.pipeline.analysis import Marks
 from osediff_video.pipeline.pipeline import Pipeline
+from osediff_video.pipeline.recovery import RetryError
 from osediff_video.sources.bookmarks import Bookmarks
 from osediff_video.types import Bookmark
 
@@ -46,7 +48,38 @@ def write_segments(
     """Encode the segments of a run, each of which is passed to `add` when it is safely on the disk.
 
     report: called with the number of frames encoded after those of finished segments. begin: before one is recorded.
+    A segment in which a GPU fails is repeated from its start, so that it gets the same bits in every kind of job.
     """
+    pipeline = replace(pipeline, rewinds=pipeline.plan.path == PIPE)
+    has_overflowed = False
+
+    def add_and_advance(segment: Segment) -> None:
+        nonlocal run
+        add(segment)
+        run = run._replace(first=segment.index + 1, bookmark=segment.bookmark)
+
+    while run.first != run.after:
+        part = run._replace(after=run.first + 1) if has_overflowed else run
+        pipeline = replace(pipeline, defers_checks=not has_overflowed)
+        try:
+            encode_run(pipeline, part, folder, report, add_and_advance, begin)
+        except RetryError as retry:
+            has_overflowed |= retry.has_overflowed
+            continue
+        if not has_overflowed or run.first == part.first:  # the video has ended
+            return
+        has_overflowed = False
+
+
+def encode_run(
+    pipeline: Pipeline,
+    run: SegmentRun,
+    folder: Path,
+    report: Callable[[int], None],
+    add: Callable[[Segment], None],
+    begin: Callable[[], None],
+) -> None:
+    """Do as `write_segments`. Raises RetryError."""
     plan = pipeline.plan
     pipeline = replace(pipeline, analysis=replace(pipeline.analysis, known=run.marks or None))
     bookmarks = Bookmarks(plan.segment_frames, pipeline.lead_frames, run.bookmark)
@@ -84,6 +117,9 @@ def write_segments(
             with doing("encoding the last frames"):
                 close_last()
                 collect(0)
+    except RetryError:
+        collect(0)  # the segments before it are good
+        raise
     finally:
         for writer in writers:
             writer.discard()

@@ -38,6 +38,7 @@ class PerScene(Stage):
         self.usual, self.own, self.stages = usual, own, [stage for stage in (usual, *own) if stage]
         for fact in ("context", "lookahead", "uses_flow", "uses_device", "frame_bytes"):
             setattr(self, fact, max(getattr(stage, fact) for stage in self.stages))
+        self.is_asynchronous = all(stage.is_asynchronous for stage in self.stages)
 
     @property
     def name(self) -> str:

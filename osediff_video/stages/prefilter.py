@@ -38,5 +38,6 @@ class Prefilter(Stage):
         wait = None
         for frame in frames:
             if wait is None or not get_movement(frame).is_identical:
-                wait = cache(self.model.submit_batch([Request(frame.image, deep=True)], frame.size))
+                requests = [Request(frame.image, deep=True)]
+                wait = cache(self.model.submit_batch(self.model.forward_requests, requests, frame.size))
             yield frame, wait

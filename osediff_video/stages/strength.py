@@ -8,8 +8,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.arrays.expression import mix
-from image_core.arrays.placement import get_rows, move
-from image_core.images import with_depth
+from image_core.arrays.placement import get_rows
+from image_core.arrays.steps import run_step
+from image_core.images import ImageArray, with_depth
 from image_core.upscalers.lanczos import resize_lanczos
 from osediff_video.planes.yuv import read_yuv
 from osediff_video.shots.overrides import SceneOverrides
@@ -26,6 +27,7 @@ class Strength(Stage):
     scenes: SceneOverrides
     context = LiveActionMeter.context
     uses_device = False
+    is_asynchronous = True
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         meter = LiveActionMeter()
@@ -37,15 +39,24 @@ class Strength(Stage):
 
 
 def blend_with_source(frame: Frame, strength: float) -> Frame:
-    def blend(result: NDArray[Any], plain: NDArray[Any]) -> NDArray[Any]:
-        return mix(get_rows(plain), get_rows(result), strength).compute(16).reshape(result.shape)
-
     source = frame.source
+    share = np.float32(strength)
     if not isinstance(frame.rounded, Planes) or source.planes is None:
-        resized = resize_lanczos(move(with_depth(source.image, np.uint16), frame.device), frame.size)
-        return replace(frame, image=blend(with_depth(frame.rgb, np.uint16), resized))
-    made = frame.rounded.converted(16, frame.rounded.color, *frame.rounded.grid)
-    plain = resize_planes(source.planes.moved(frame.device).converted(16, made.color, *made.grid), frame.size)
-    return replace(
-        frame, planes=replace(made, y=blend(made.y, plain.y), u=blend(made.u, plain.u), v=blend(made.v, plain.v))
-    )
+        images = with_depth(frame.rgb, np.uint16), with_depth(source.image, np.uint16)
+        return replace(frame, image=run_step(frame.device, blend_images, *images, share))
+    return replace(frame, planes=run_step(frame.device, blend_planes, frame.rounded, source.planes, share))
+
+
+def blend_images(result: ImageArray, source: ImageArray, strength: np.float32) -> ImageArray:
+    return blend(result, resize_lanczos(source, (len(result), result.shape[1])), strength)
+
+
+def blend_planes(result: Planes, source: Planes, strength: np.float32) -> Planes:
+    made = result.converted(16, result.color, *result.grid)
+    plain = resize_planes(source.converted(16, made.color, *made.grid), (len(made.y), made.y.shape[1]))
+    y, u, v = (blend(*pair, strength) for pair in ((made.y, plain.y), (made.u, plain.u), (made.v, plain.v)))
+    return replace(made, y=y, u=u, v=v)
+
+
+def blend(result: NDArray[Any], plain: NDArray[Any], strength: np.float32) -> NDArray[Any]:
+    return mix(get_rows(plain), get_rows(result), strength).compute(16).reshape(result.shape)

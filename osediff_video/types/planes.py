@@ -11,7 +11,8 @@ from numpy.typing import NDArray
 
 from image_core.arrays.expression import Expression, Filter, read_plane, sum_weighted
 from image_core.arrays.filters import evaluate_cubic, make_shifting_filter
-from image_core.arrays.placement import Device, move_together
+from image_core.arrays.placement import Device, get_device, move_together
+from image_core.arrays.steps import run_step
 from image_core.images import ImageArray
 from osediff_video.opencv import merge_planes, split_image
 from osediff_video.types.color import FULL_RGB, ColorTags, get_conversion
@@ -81,9 +82,7 @@ class Planes:
     @cached_property
     def rgb(self) -> ImageArray:
         """Return the picture as RGB (H, W, 3), clipped; uint16 for more than 8 bits. Computed once."""
-        depth = 8 * self.y.itemsize
-        matrix = get_conversion(self.color, self.bit_depth, FULL_RGB, depth)
-        return merge_planes(transform((self.y, self.u, self.v), self.grid, matrix, FULL, depth))
+        return run_step(get_device(self.y), convert_to_rgb, self)
 
     def unclipped_rgb(self) -> list[NDArray[np.float32]]:
         """Return red, green and blue, (H, W) each, with black at 0 and white at 1."""
@@ -118,6 +117,12 @@ class Planes:
         if orientation.mirror_y:
             top = y.shape[0] - 1 - top - step_y * (u.shape[0] - 1)
         return replace(self, y=y, u=u, v=v, subsampling=(step_x, step_y), siting=(left, top))
+
+
+def convert_to_rgb(planes: Planes) -> ImageArray:
+    depth = 8 * planes.y.itemsize
+    matrix = get_conversion(planes.color, planes.bit_depth, FULL_RGB, depth)
+    return merge_planes(transform((planes.y, planes.u, planes.v), planes.grid, matrix, FULL, depth))
 
 
 def visible(first: float, step: int, pixels: int, samples: int) -> tuple[NDArray[np.intp], float]:

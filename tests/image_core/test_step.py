@@ -16,6 +16,7 @@ from image_core.prompts.embedding import Prompts
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import Request
 from image_core.upscalers.one_step import OneStepUpscaler
+from tests.support.latents import encode_and_decode
 from tests.support.tiny_lite import sample_images
 from train.networks.restorer import Restorer
 from train.stages.cascade import BlendedGenerator
@@ -98,8 +99,6 @@ def test_strips_and_the_latent_blend_respect_a_subclass(tiny_bundle, outer, inne
     own.autoencoder.vae.decoder.conv_out.register_forward_hook(lambda _, __, output: rows.append(output.shape[2]))
 
     model = OneStepUpscaler(own, embedding, UpscaleOptions(1, tile_px=128), bytes_per_pixel=7000)
-    [result] = model.predict([Request(image, defers_decoding=is_deferred)])
-    if is_deferred:
-        result = result.decode(None)
-    assert np.abs(result.image - (expected + 1) * 127.5).max() < 0.6
+    result = encode_and_decode(model, Request(image)) if is_deferred else model(image)
+    assert np.abs(result - (expected + 1) * 127.5).max() < 0.6
     assert max(rows) < 128

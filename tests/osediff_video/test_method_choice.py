@@ -41,10 +41,10 @@ def test_on_a_gpu_lite_blends_the_latent_of_every_frame_and_a_job_keeps_that(tmp
     found = json.loads(done.stdout.splitlines()[-1])
 
     began, resumed, at_x2 = (line for line in found["said"] if line.startswith("device "))
-    assert began == "device a pretended card, batch 8, model on every frame, temporal latent"
+    assert began == "device a pretended card, batch 1, model on every frame, temporal latent"
     assert resumed == began.replace("pretended", "small")
     assert any("gpu was a pretended card, is a small card" in line for line in found["said"])
-    assert max(found["batches"]) == 8 and sum(found["batches"]) >= 24
+    assert max(found["batches"]) == 1 and sum(found["batches"]) >= 24
     assert found["stored"] == ["latent", "a pretended card"]
     assert found["resumed"] == 24 and found["counts"]
 

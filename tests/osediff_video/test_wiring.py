@@ -30,6 +30,7 @@ from osediff_video.sources.identity import identify, is_unchanged
 from osediff_video.stages.temporal.blend import Blend
 from osediff_video.types import Frame
 from tests.osediff_video.job.test_job import stopped_copy
+from tests.support.latents import encode_and_decode
 from tests.support.media_files import copy, info, sample_image, write_video
 from tests.support.plain_resize import PlainResize
 from tests.support.stages import smooth_stats
@@ -114,8 +115,8 @@ def test_a_segment_forgets_less_than_can_be_seen():
 
 def test_tones_reach_an_image_that_is_decoded_later(generator):
     model, image = upscaler(generator, scale=1, color_fix="adain"), sample_image(0) // 2
-    request = Request(image, ColorStats((0.1,) * 3, (1.0,) * 3), defers_decoding=True)
-    assert model.predict([request])[0].decode(None).image.mean() == pytest.approx(image.mean() + 25.5, abs=1)
+    request = Request(image, ColorStats((0.1,) * 3, (1.0,) * 3))
+    assert encode_and_decode(model, request).mean() == pytest.approx(image.mean() + 25.5, abs=1)
 
 
 def test_tones_of_another_shot_do_not_count():

@@ -2,8 +2,8 @@
 
 They refuse what such tensors refuse: to meet tensors of the CPU, to become an array, float64 on mps. Transfers are
 counted, and so is each time that the CPU waits for the device. What is copied down beside the device's work holds
-rubbish until it was waited for. To be installed in a process of its own, before the project is imported:
-`install("cuda")`.
+rubbish until it was waited for. Graphs are recorded and replayed, see pretended_graph.py. To be installed in a
+process of its own, before the project is imported: `install("cuda")`.
 """
 
 import collections
@@ -19,12 +19,17 @@ import torch
 from torch import Tensor
 from torch.overrides import TorchFunctionMode
 
+from tests.support.pretended_graph import Graph, get_capture
+
 GB = 1 << 30
 COUNTS: collections.Counter[str] = collections.Counter()
 """Transfers ("up", "down") and waits of the CPU ("wait") so far, each with the line of the project that asked."""
 
 THREADS: set[int] = set()
 """Those that used the device."""
+
+WAITING: collections.Counter[int] = collections.Counter()
+"""How often each thread has waited for the device."""
 
 CROSSED: list[tuple[str, int, str]] = []
 """The direction and the number of elements of each transfer, and the line that asked."""
@@ -88,25 +93,30 @@ HOST_CLOCK = HostClock()
 class Stream:
     """A stream of the device: its copies are carried out when an event behind them is waited for."""
 
+    device = torch.device("cuda", 0)
+
     def __init__(self, *_: Any, **__: Any) -> None:
-        self.copies: list[Callable[[], Any]] = []
         self.follows = False
 
     def wait_stream(self, _: Stream) -> None:
         self.follows = True
 
-    def copy(self, target: Tensor, source: Tensor, done: Callable[[], Any]) -> None:
+    def synchronize(self) -> None:
+        """Only graphs that are dropped wait so, which is not counted."""
+
+    def copy(self, target: Tensor, source: Tensor) -> None:
         """Remember a copy. Raises AssertionError where a real stream might read what is not there yet, or no more."""
         assert self is MAIN or self.follows, "copied without waiting for the stream that computes"
         self.follows = False
-        target.view(torch.uint8).numpy().fill(0xAA)
+        target.reshape(-1).view(torch.uint8).numpy().fill(0xAA)
+        values = source.clone() if self is MAIN else source  # later work of the same stream cannot change it
 
         def carry_out() -> None:
             assert self is MAIN or self in getattr(source, "used_by", ()), "may be overwritten before it is copied"
             with torch._C.DisableTorchFunction(), torch.inference_mode():
-                done()
+                target.copy_(values)
 
-        self.copies.append(carry_out)
+        CURRENT.copies = [*getattr(CURRENT, "copies", ()), carry_out]
 
 
 MAIN = Stream()
@@ -119,15 +129,20 @@ class Event:
     def __init__(self, **_: Any) -> None:
         self.copies: list[Callable[[], Any]] = []
 
-    def record(self, stream: Stream | None = None) -> None:
-        stream = stream or current_stream()
-        self.copies, stream.copies = stream.copies, []
+    def record(self, _: Stream | None = None) -> None:
+        self.copies = vars(CURRENT).pop("copies", [])
 
     def synchronize(self) -> None:
-        COUNTS["wait " + asker()] += 1
+        count_wait()
         while self.copies:
             with HOST_CLOCK.paused():
                 self.copies.pop(0)()
+
+
+def count_wait() -> None:
+    assert not get_capture(), f"{asker()} waits for the device during a capture"
+    COUNTS["wait " + asker()] += 1
+    WAITING[threading.get_ident()] += 1
 
 
 def current_stream(*_: Any) -> Stream:
@@ -141,8 +156,10 @@ def record_stream(tensor: Tensor, stream: Stream) -> None:
 @contextlib.contextmanager
 def use_stream(stream: Stream) -> Iterator[None]:
     before, CURRENT.stream = current_stream(), stream
-    yield
-    CURRENT.stream = before
+    try:
+        yield
+    finally:
+        CURRENT.stream = before
 
 
 class Pretended(TorchFunctionMode):
@@ -164,15 +181,31 @@ class Pretended(TorchFunctionMode):
 
     def __torch_function__(self, func: Callable[..., Any], types: Any, args: Any = (), kwargs: Any = None) -> Any:
         if not HOST_CLOCK.is_calibrated:  # reading the clock costs more than most operations
-            return self.route(func, args, dict(kwargs or {}))
+            return self.run(func, args, kwargs or {})
         began = HOST_CLOCK.now()
-        result = self.route(func, args, dict(kwargs or {}))
+        result = self.run(func, args, kwargs or {})
         if any(isinstance(tensor, OnDevice) for tensor in found((args, result))):
             launches = bool(list(found(result))) or func is Tensor.__setitem__
             HOST_CLOCK.spare(HOST_CLOCK.now() - began + HOST_CLOCK.dispatch_s)
             if launches:
                 HOST_CLOCK.charge()
         return result
+
+    def run(self, func: Callable[..., Any], args: Any, kwargs: dict[str, Any]) -> Any:
+        result = self.route(func, args, dict(kwargs))
+        if graph := get_capture():
+            made = [tensor for tensor in found(result) if isinstance(tensor, OnDevice)]
+            if made or func is Tensor.__setitem__:
+                graph.record(func, args, kwargs, made)
+        return result
+
+    def replay(self, func: Callable[..., Any], args: Any, kwargs: dict[str, Any]) -> list[Tensor]:
+        """Repeat an operation of a graph, which takes no memory."""
+        CURRENT.is_replaying = True
+        try:
+            return list(found(self.route(func, wrapped(args), {key: wrapped(one) for key, one in kwargs.items()})))
+        finally:
+            CURRENT.is_replaying = False
 
     def route(self, func: Callable[..., Any], args: Any, kwargs: dict[str, Any]) -> Any:
         name = getattr(func, "__name__", "")
@@ -205,6 +238,7 @@ class Pretended(TorchFunctionMode):
             if self.here(target):
                 kwargs["device"] = "cpu"
                 self.check(kwargs.get("dtype"))
+                self.allocate(name, tensors)
                 if tensors or name in ("tensor", "as_tensor"):
                     self.count("up", sum(tensor.numel() for tensor in tensors))
                 return wrapped(self.plain(func, args, kwargs))
@@ -219,7 +253,7 @@ class Pretended(TorchFunctionMode):
         if name == "new_tensor":
             self.count("up", 1)
         if name == "nonzero":
-            COUNTS["wait " + asker()] += 1
+            count_wait()
         if self.here(kwargs.get("device")):
             kwargs["device"] = "cpu"
         elif kwargs.get("device") is not None and torch.device(kwargs["device"]).type == "cpu":
@@ -230,7 +264,7 @@ class Pretended(TorchFunctionMode):
                 beside = (kwargs.get("non_blocking") or len(args) > 2) and hasattr(host, "is_pinned_here")
                 self.count("up" if up else "down", host.numel(), not beside)
                 if beside and not up:
-                    current_stream().copy(args[0], args[1], functools.partial(self.plain, func, args[:2], {}))
+                    current_stream().copy(args[0], args[1])
                     return args[0]
             self.plain(func, args, kwargs)
             return args[0]
@@ -240,7 +274,7 @@ class Pretended(TorchFunctionMode):
                 f"{name}: Expected all tensors to be on the same device, "
                 f"but found at least two devices, {self.device} and cpu!"
             )
-        self.limit(name, tuple(tensors))
+        self.allocate(name, tensors)
         self.check(kwargs.get("dtype"))
         if name == "double":
             self.check(torch.float64)
@@ -281,6 +315,7 @@ class Pretended(TorchFunctionMode):
         goes = was if goal is None else self.here(goal)
         if goes:
             self.check(dtype or tensor.dtype)
+            self.allocate(name, [tensor])
         if was != goes:
             beside = goes and (kwargs.get("non_blocking") or flags[:1] == [True]) and hasattr(tensor, "is_pinned_here")
             self.count("up" if goes else "down", tensor.numel(), not beside)
@@ -292,11 +327,17 @@ class Pretended(TorchFunctionMode):
             return tensor
         return wrapped(result) if goes else bare(result)
 
+    def allocate(self, name: str, tensors: list[Tensor]) -> None:
+        if not getattr(CURRENT, "is_replaying", False):
+            self.limit(name, tuple(tensors))
+
     def count(self, direction: str, elements: int, waits: bool = True) -> None:
         line = asker()
+        assert not get_capture(), f"{line} copies {direction} during a capture"
         CROSSED.append((direction, elements, line))
         COUNTS[f"{direction} {line}"] += 1
-        COUNTS[f"wait {line}"] += waits
+        if waits:
+            count_wait()
 
     def check(self, *dtypes: torch.dtype | None) -> None:
         if self.kind == "mps" and torch.float64 in dtypes:
@@ -381,11 +422,21 @@ def install(kind: str) -> Pretended:
         "memory_allocated": lambda *_: 0, "max_memory_allocated": lambda *_: 0, "empty_cache": lambda: None,
         "synchronize": lambda *_: None, "get_device_name": lambda *_: "a pretended card",
         "get_device_capability": lambda *_: (9, 0), "current_device": lambda: 0,
-        "get_device_properties": lambda *_: Card,
+        "get_device_properties": lambda *_: Card, "memory_snapshot": list, "default_stream": lambda *_: MAIN,
         "set_device": lambda *_: None, "current_stream": current_stream, "stream": use_stream,
     }.items():  # fmt: skip
         replace(torch.cuda, name, value)
     torch.cuda.Stream, torch.cuda.Event, Tensor.record_stream = Stream, Event, record_stream
+    torch.cuda.device = lambda _: contextlib.nullcontext()
+
+    class PretendedGraph(Graph):
+        def replay(self) -> None:
+            THREADS.add(threading.get_ident())
+            with HOST_CLOCK.paused():
+                self.run(mode.replay)
+            HOST_CLOCK.charge()
+
+    torch.cuda.CUDAGraph = PretendedGraph
     replace(torch.accelerator, "current_accelerator", lambda *_, **__: None)
     replace(torch.backends.mps, "is_available", lambda: kind == "mps")
     torch.mps.recommended_max_memory = lambda: Memory.total

@@ -14,7 +14,7 @@ from tests.support import pretended
 
 pretended.install("cuda")  # before the project is imported
 
-from image_core.engines.runner import StepRunner  # noqa: E402
+from image_core.engines.torch_generator import TorchGenerator  # noqa: E402
 from image_core.storage.sealed import read_sealed  # noqa: E402
 from image_core.upscalers.interface import Upscaler  # noqa: E402
 from osediff_video import UpscaleOptions, VideoOptions, load_upscaler, probe, upscale  # noqa: E402
@@ -55,7 +55,7 @@ def run_jobs() -> dict[str, object]:
     """Begin a job, resume it where auto would choose otherwise, and ask for it again there."""
     said: list[str] = []
     batches: list[int] = []
-    predict_latents = StepRunner.predict_latents
+    predict_latents = TorchGenerator.predict_latents
 
     def count(runner, step):
         batches.append(len(step.starts))
@@ -64,7 +64,7 @@ def run_jobs() -> dict[str, object]:
     how = {"device": "cuda", "precision": "fp32", "report": said.append}
     # with two encoders, the job may end before it reports a finished segment
     one_encoder = patch("osediff_video.run.segment_loop.count_encoders", lambda *_: (1, 0))
-    with one_encoder, patch.object(StepRunner, "predict_latents", count), suppress(KeyboardInterrupt):
+    with one_encoder, patch.object(TorchGenerator, "predict_latents", count), suppress(KeyboardInterrupt):
         upscale("in.mkv", "out.mp4", progress=interrupt, **how)
     manifest = read_sealed(Path("out.mp4.osediff/manifest.json"))
     stored = manifest["settings"]["temporal"], manifest["computation"]["gpu"]

@@ -151,8 +151,7 @@ def test_small_text_keeps_what_other_frames_added_to_the_start(trained):
     size = 4 * len(page), 4 * len(page)
     start = resize_bicubic(page, *size)
     alone, brighter = (
-        model.submit_batch([Request(page, start=start + step, is_multi_frame=True)], size)()[0].image
-        for step in (0, 20)
+        model.predict([Request(page, start=start + step, is_multi_frame=True)], size)[0].image for step in (0, 20)
     )
     assert np.median(brighter.astype(int) - alone) == pytest.approx(20, abs=2)
 

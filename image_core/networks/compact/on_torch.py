@@ -1,20 +1,17 @@
 """Run the compact network with torch, on any device. This is the reference for the other engines."""
 
-from collections.abc import Callable
-from functools import partial
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import torch
 from torch import Tensor
 
-from image_core.arrays.placement import get_device, move, to_host
-from image_core.device.graphs import Replayed
-from image_core.device.transfer import check_result
-from image_core.images import check_finite
+from image_core.arrays.placement import get_device, move_together
+from image_core.arrays.steps import keep_alive, run_step
+from image_core.device.transfer import check_sums, upload
 from image_core.networks.compact import step
 from image_core.networks.compact.doubler import Doubled, Floats, FrameInput, in_tiles
 from image_core.networks.compact.network import CompactNetwork
-from image_core.networks.compact.shape import CompactShape
 from image_core.networks.compact.weights import CompactWeights
 
 NO_NEIGHBOUR = None, None, None
@@ -23,9 +20,10 @@ NO_NEIGHBOUR = None, None, None
 def build_network(weights: CompactWeights, device: str = "cpu", dtype: str = "float32") -> CompactNetwork:
     with torch.device("meta"):
         network = CompactNetwork(weights.shape)
-    network.load_state_dict({key: torch.tensor(value) for key, value in weights.arrays.items()}, assign=True)
+    uploaded = upload(list(weights.arrays.values()), device)  # without waiting: each scene may need a new network
+    network.load_state_dict({key: one.clone() for key, one in zip(weights.arrays, uploaded, strict=True)}, assign=True)
     network.to(memory_format=torch.channels_last)
-    return network.to(device, getattr(torch, dtype)).requires_grad_(False).eval()
+    return network.to(getattr(torch, dtype)).requires_grad_(False).eval()
 
 
 class TorchDoubler:
@@ -34,49 +32,39 @@ class TorchDoubler:
     def __init__(self, network: CompactNetwork) -> None:
         self.network = network
         self.convolutions: step.Network = lambda features: network(features.to(next(network.parameters()))).float()
-        self.graphs: dict[tuple[float, int | None], Replayed] = {}
 
     def __call__(self, frame: FrameInput, tile_px: int | None = None) -> Doubled:
-        device = next(self.network.parameters()).device
+        weight = next(self.network.parameters())
         planes = frame.luma, frame.chroma, *(frame.previous or NO_NEIGHBOUR), *(frame.following or NO_NEIGHBOUR)
-        double: Callable[..., Tensor] = partial(
-            double_planes, self.convolutions, self.network.shape, frame.temporal_bias, tile_px
-        )
-        if all(plane is not None for plane in planes):  # a still, or an end of a scene, is not worth a graph
-            key = frame.temporal_bias, tile_px
-            if key not in self.graphs:
-                self.graphs[key] = Replayed(double, self.network.parameters())
-            double = self.graphs[key]
-        with torch.inference_mode():
-            packed = double(
-                *(None if one is None else move(one, device).reshape(1, -1, *one.shape[-2:]) for one in planes)
-            )
-        result: Any
-        if get_device(frame.luma) is None:
-            result = check_finite(to_host(packed))
-        else:
-            check_result(packed[None])
-            result = packed.clone()  # an ordinary tensor, which later steps may change in place
-        height, width = frame.luma.shape
-        return result[:4].reshape(2 * height, 2 * width), result[4:]
+        doubled = run_step(weight.device, double_planes, self, weight.dtype, frame.temporal_bias, tile_px, planes)
+        if get_device(frame.luma) is not None:
+            return doubled
+        luma, chroma = move_together(doubled, None)
+        return luma, chroma
 
 
 def double_planes(
-    network: step.Network, shape: CompactShape, temporal_bias: float, tile_px: int | None, *planes: Any
-) -> Tensor:
-    """Return the new luma and chroma as one tensor, (6, H, W). planes: the frame's, then each `Neighbour`'s."""
+    doubler: TorchDoubler, _: torch.dtype, temporal_bias: float, tile_px: int | None, planes: Sequence[Any]
+) -> tuple[Any, Any]:
+    """Double a frame, as a step for each precision. planes: the frame's, then each `Neighbour`'s."""
+    shape = doubler.network.shape
+    keep_alive(doubler.network.parameters())
 
     def warp(luma: Any, flow: Any, chroma: Any) -> list[Tensor | None]:
         return [None if one is None else step.warp(one, flow) for one in (luma, chroma if shape.restoration else None)]
 
     def convolve(features: Tensor) -> Tensor:
-        return in_tiles(network, features, torch.empty_like, tile_px, shape.reach)
+        return in_tiles(doubler.convolutions, features, torch.empty_like, tile_px, shape.reach)
 
-    previous, before = warp(*planes[2:5])
-    following, after = warp(*planes[5:])
-    chromas = (before, after) if shape.restoration else None
-    luma, chroma = step.double(convolve, planes[0], planes[1], previous, following, temporal_bias, chromas)
-    return torch.cat([luma.reshape(4, *chroma.shape[2:]), chroma[0]])
+    with torch.inference_mode():
+        batches: list[Any] = [None if one is None else one.reshape(1, -1, *one.shape[-2:]) for one in planes]
+        previous, before = warp(*batches[2:5])
+        following, after = warp(*batches[5:])
+        chromas = (before, after) if shape.restoration else None
+        luma, chroma = step.double(convolve, batches[0], batches[1], previous, following, temporal_bias, chromas)
+        check_sums([(luma.sum() + chroma.sum())[None]])
+    # ordinary tensors, which later steps may change in place
+    return luma[0, 0].clone(), chroma[0].clone(memory_format=torch.contiguous_format)
 
 
 def wrap_for_arrays(network: step.Network) -> Callable[[Floats], Floats]:

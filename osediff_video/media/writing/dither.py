@@ -3,13 +3,12 @@
 from dataclasses import replace
 from functools import lru_cache
 
-import cv2
 import numpy as np
 
 from image_core.arrays.expression import Expression, read_plane
 from image_core.arrays.filters import make_repeating_filter, pick_rows
-from image_core.arrays.placement import move_together
-from osediff_video.opencv import resize
+from image_core.arrays.placement import may_have_any
+from osediff_video.opencv import measure_range, resize
 from osediff_video.types import Plane, Planes
 from osediff_video.types.color import get_conversion
 
@@ -22,7 +21,7 @@ FLAT, STEEP = 0.1, 1.5
 def dithered(planes: Planes) -> Planes:
     matrix = get_conversion(planes.color, planes.bit_depth, planes.color, 8)
     yuv = planes.y, planes.u, planes.v
-    samples = move_together([resize(plane, [-(-side // BLOCK_PX) for side in plane.shape]) for plane in yuv], None)
+    samples = [resize(plane, [-(-side // BLOCK_PX) for side in plane.shape]) for plane in yuv]
     patterned = map(with_pattern, yuv, samples)
     y, u, v = ((plane * matrix[i, i] + matrix[i, 3]).compute(8) for i, plane in enumerate(patterned))
     return replace(planes, y=y, u=u, v=v, bit_depth=8)
@@ -30,12 +29,12 @@ def dithered(planes: Planes) -> Planes:
 
 def with_pattern(plane: Plane, samples: Plane) -> Expression:
     """Add the pattern where a plane has a gradient. samples: one for each block."""
-    near, far = (cv2.morphologyEx(samples, cv2.MORPH_GRADIENT, np.ones((side, side))) for side in (3, 7))
+    near, far = (measure_range(samples, side) for side in (3, 7))
     # beside an edge, `far` is large in a flat area too
     is_gradient = (near < 2 * STEEP * UNIT) & (far > 6 * FLAT * UNIT) & (far < 6 * STEEP * UNIT)
-    if not is_gradient.any():
+    if not may_have_any(is_gradient):
         return read_plane(plane)
-    mask = read_plane(is_gradient.view(np.uint8), *(make_repeating_filter(side, BLOCK_PX) for side in plane.shape))
+    mask = read_plane(is_gradient, *(make_repeating_filter(side, BLOCK_PX) for side in plane.shape))
     return mask * pattern(*plane.shape) + plane
 
 

@@ -1,12 +1,14 @@
 """Make the samples that are encoded, with what a model cannot be trusted to keep: grey, and values outside RGB."""
 
 from dataclasses import replace
+from typing import NamedTuple
 
 import numpy as np
 
 from image_core.arrays.expression import read_plane, sum_weighted
 from image_core.arrays.filters import stretch
-from image_core.arrays.placement import get_device, stack, to_host
+from image_core.arrays.placement import may_have_any, stack
+from image_core.arrays.steps import run_step
 from image_core.images import with_depth
 from osediff_video.images.grey import keep_grey
 from osediff_video.media.writing.dither import dithered
@@ -14,6 +16,15 @@ from osediff_video.types import ColorTags, Frame, ImageArray, Planes
 
 ROUNDING = 2 / 255
 """Colours inside the RGB cube leave it by up to this when they are rounded to 8-bit YUV."""
+
+
+class Coding(NamedTuple):
+    """Describe planes, as `Planes` does."""
+
+    bit_depth: int
+    color: ColorTags
+    subsampling: tuple[int, int]
+    siting: tuple[float, float]
 
 
 def rgb_of(frame: Frame) -> ImageArray:
@@ -30,16 +41,28 @@ def planes_of(
     """Return the planes of an upscaled frame in this description; those that it has do not go through RGB."""
     own = frame.rounded
     if bit_depth == 8 and (own.y if isinstance(own, Planes) else own).itemsize == 2:
-        return dithered(planes_of(frame, 16, color, subsampling, siting))
+        return run_step(frame.device, dithered, planes_of(frame, 16, color, subsampling, siting))
     original = frame.original if isinstance(frame.original, Planes) else None
+    coding = Coding(bit_depth, color, subsampling, siting)
     if not isinstance(own, Planes):
-        planes = Planes.from_rgb(rgb_of(frame), bit_depth, color, subsampling, siting)
-        return with_excess(planes, original) if original else planes
-    planes = own.converted(bit_depth, color, subsampling, siting)
-    if original and is_neutral(original):
-        neutral = (read_plane(planes.u) * 0 + (1 << bit_depth - 1)).compute(bit_depth)
-        return replace(planes, u=neutral, v=neutral)
-    return planes
+        return run_step(frame.device, convert_rgb, rgb_of(frame), original, coding)
+    is_grey = bool(original and is_neutral(original))
+    if coding == (own.bit_depth, own.color, *own.grid) and not is_grey:
+        return own
+    return run_step(frame.device, convert_planes, own, is_grey, coding)
+
+
+def convert_rgb(image: ImageArray, original: Planes | None, coding: Coding) -> Planes:
+    planes = Planes.from_rgb(image, *coding)
+    return with_excess(planes, original) if original else planes
+
+
+def convert_planes(own: Planes, is_grey: bool, coding: Coding) -> Planes:
+    planes = own.converted(*coding)
+    if not is_grey:
+        return planes
+    neutral = (read_plane(planes.u) * 0 + (1 << coding.bit_depth - 1)).compute(coding.bit_depth)
+    return replace(planes, u=neutral, v=neutral)
 
 
 def is_neutral(planes: Planes) -> bool:
@@ -48,10 +71,12 @@ def is_neutral(planes: Planes) -> bool:
 
 def with_excess(planes: Planes, original: Planes) -> Planes:
     """Add back, plainly upscaled, what was clipped when `original` became RGB: super-white, sub-black, vivid colour."""
-    rgb = stack(original.moved(get_device(planes.y)).unclipped_rgb())
+    rgb = stack(original.unclipped_rgb())
     excess = rgb - rgb.clip(0, 1)
-    if to_host(abs(excess).max()[None]) <= ROUNDING:
+    is_clipped = abs(excess).max() > ROUNDING
+    if not may_have_any(is_clipped):
         return planes
+    excess *= is_clipped
     restored = []
     for plane, row in zip((planes.y, planes.u, planes.v), planes.color.coding(planes.bit_depth), strict=False):
         added = stretch(sum_weighted(excess, row[:3]).compute(), plane.shape)

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from image_core.device.free_memory import free_bytes, free_ram
+from image_core.device.memory import GRAPH_BYTES, RESIDENT_BYTES, Size
 from image_core.device.processor import default_threads
 from image_core.upscalers.interface import Upscaler
 from osediff_video.files.suffixes import PIPE
@@ -88,12 +89,20 @@ def count_processes(plan: VideoPlan, model: Upscaler, segments: int, context: in
     if not (plan.encoder.codec.startswith("lib") or plan.encoder.codec in ("ffv1", "prores_ks", "png", "qtrle")):
         limits.append(MOST_ON_GPU)
     if model.is_on_gpu:
-        workload, planner = model.scheduler.workload_for(*plan.upscaled_size), model.planner
-        batch = workload.batch if model.has_latent else 1  # the others compute one frame at a time
-        needed = CONTEXT_BYTES + planner.bytes_per_pixel * batch * workload.pixels(*plan.upscaled_size) / workload.batch
-        limits += [MOST_ON_GPU, work / LEAST_GPU_PIXELS, free_bytes(planner.device) / needed]
+        fitting = free_bytes(model.planner.device) / estimate_gpu_bytes(model, plan.upscaled_size)
+        limits += [MOST_ON_GPU, work / LEAST_GPU_PIXELS, fitting]
     costs = Costs(get_serial_share(model), CONTEXT_COST * (context + lookahead) / plan.segment_frames)
     return costs.choose_count(segments, default_threads(), int(min(limits)))
+
+
+def estimate_gpu_bytes(model: Upscaler, size: Size) -> float:
+    """Return the GPU memory of one process: its context, the model's call, the graphs, and the frames in its queues."""
+    workload = model.scheduler.workload_for(*size)
+    batch = model.scheduler.count_batch(*size) if model.has_latent else 1  # the others compute one frame at a time
+    needed = CONTEXT_BYTES + model.planner.bytes_per_pixel * batch * workload.pixels(*size) / workload.batch
+    if model.find_array_device(size):
+        needed += (GRAPH_BYTES + RESIDENT_BYTES) * size[0] * size[1]
+    return needed
 
 
 def count_fitting(plan: VideoPlan, model: Upscaler, lookahead: int) -> int:

@@ -7,6 +7,7 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from image_core.arrays.placement import get_device
+from image_core.arrays.steps import run_step
 from image_core.errors import NotFiniteError
 from image_core.networks.compact.doubler import Doubled, Floats, FrameInput, Neighbour
 from image_core.options.controls import given_controls
@@ -64,6 +65,7 @@ class Restore(Stage):
     reads_next: False leaves the network only the earlier frames.
     """
 
+    is_asynchronous = True
     pace: Pace | None = None
 
     def __init__(
@@ -107,8 +109,8 @@ class Restore(Stage):
 
     def read_input(self, frame: Frame) -> Input:
         planes = get_planes(frame)
-        placed = planes.moved(self.model.find_array_device(self.size))
-        return Input(frame, get_movement(frame), planes, *convert_for_network(placed))
+        luma, chroma = run_step(self.model.find_array_device(self.size), convert_for_network, planes)
+        return Input(frame, get_movement(frame), planes, luma, chroma)
 
     def choose_model(self, frame: Frame) -> CompactUpscaler:
         return get_first_stage(self.scenes.at(frame).upscaler) or self.model

@@ -54,6 +54,7 @@ class Anchors(Stage):
         self.model, self.size, self.siting = scenes.usual.upscaler, size, siting
         every = choose_detail_every(scenes.usual.options, self.model)
         self.adapts, self.interval = every == "auto", LONGEST_INTERVAL if every == "auto" else every
+        self.is_asynchronous = self.interval == 1
         self.allows_regions = all(scene.upscaler.computes_regions for scene in (scenes.usual, *scenes.own))
         self.context = STATS_SPAN if scenes.smooths_color_stats else 0
         self.frame_bytes = MATCH_BYTES * source.height * source.width * (self.interval > 1)

@@ -17,7 +17,8 @@ from osediff_video.shots.prompts import ScenePrompts
 from osediff_video.stage import Format
 from osediff_video.stages.motion import Movement, get_movement
 from osediff_video.stages.pace import FAST, FULL, RESIZED, Pace
-from osediff_video.stages.upscale.stage import Detail, attach_result
+from osediff_video.stages.upscale.stage import Detail
+from osediff_video.stages.upscale.values import attach_result
 from osediff_video.types import Frame
 
 ROUNDS = 3

@@ -1,39 +1,102 @@
-"""Keep a GPU busy: while it computes one batch, one thread prepares the next and another finishes the last.
+"""Keep a GPU busy: the host's work before and after the model's networks runs in stages of its own."""
 
-The device is used only by the stage's own thread, which an Apple GPU requires.
-"""
-
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from contextlib import closing
+from operator import call
 
 from image_core.device.free_memory import free_ram
-from image_core.upscalers.interface import Size
-from osediff_video.stage import Format
+from image_core.images import ImageArray
+from osediff_video.prefetch import map_ahead
+from osediff_video.stage import Stage
+from osediff_video.stages.upscale.anchors import LONGEST_INTERVAL
+from osediff_video.stages.upscale.stage import Detail, mark_unchanged
+from osediff_video.stages.upscale.values import ModelInput, ModelOutput, attach_result
 from osediff_video.types import Frame
 
-OVERLAP_BYTES = 3 * 12
-"""Of each pixel of a batch: an input that is prepared, and an input and a result that are being finished."""
+IMAGE_BYTES = 12
+"""Of a pixel of a network's input or output."""
+
+IMAGES_IN_FLIGHT = 3
+"""For each frame of a batch: an input that is being made, and an input and an output that are being finished."""
 
 LARGEST_SCALE = 4
 """A network of a fixed scale writes so many times the source's sides, whatever the output's size."""
 
 SHARE_OF_RAM = 0.25
 
-Marked = list[tuple[Frame, bool]]
-"""Frames, each with whether the model has to run for it."""
+
+class Preprocess(Stage):
+    """Attach a `ModelInput` to each frame that `detail` will compute, a batch ahead."""
+
+    restarts = False
+    queued_frames = LONGEST_INTERVAL + 1  # up to the next frame that has work
+
+    def __init__(self, detail: Detail) -> None:
+        self.detail = detail
+        self.uses_device = detail.prompts is not None
+        self.frame_bytes = IMAGE_BYTES * detail.size[0] * detail.size[1]
+
+    def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
+        batch = self.detail.count_batch(self.detail.model)
+        works = (self.plan_work(frame, is_new) for frame, is_new in mark_unchanged(frames, batch > 1))
+        return map_ahead(works, call, batch)
+
+    def plan_work(self, frame: Frame, is_new: bool) -> Callable[[], Frame]:
+        if not is_new:
+            return lambda: frame
+        model = self.detail.choose_model(frame)
+        request = self.detail.make_request(frame, model)  # in this thread, since a tagger uses the device
+        return lambda: frame.with_side(ModelInput(model.preprocess(request, self.detail.size)))
 
 
-def has_room_to_overlap(source: Format, size: Size, batch: int) -> bool:
-    pixels = max(size[0] * size[1], LARGEST_SCALE**2 * source.height * source.width)
-    return batch * pixels * OVERLAP_BYTES <= SHARE_OF_RAM * free_ram()
+class Postprocess(Stage):
+    """Make a frame's picture of its `ModelOutput`."""
+
+    restarts = False
+    uses_device = False
+    queued_frames = LONGEST_INTERVAL + 1
+
+    def __init__(self, detail: Detail) -> None:
+        self.detail = detail
+        self.frame_bytes = -IMAGE_BYTES * detail.size[0] * detail.size[1]  # it frees the input
+
+    def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
+        last = None
+        batch = self.detail.count_batch(self.detail.model)
+        with closing(map_ahead(pair_with_new_output(frames), postprocess, batch)) as results:
+            for frame, image in results:
+                last = last if image is None else image
+                yield attach_result(frame, last) if last is not None and ModelOutput in frame.side else frame
 
 
-def join_idle_batches(batches: Iterator[Marked], most_frames: int) -> Iterator[Marked]:
-    """Join batches in which the model has nothing to do to the next one, or a look ahead would find no work."""
-    joined: Marked = []
-    for batch in batches:
-        joined += batch
-        if len(joined) > most_frames or any(is_new for _, is_new in batch):
-            yield joined
-            joined = []
-    if joined:
-        yield joined
+def pair_with_new_output(frames: Iterator[Frame]) -> Iterator[tuple[Frame, ModelOutput | None]]:
+    """Yield each output with its first frame only: postprocessing overwrites it."""
+    last = None
+    for frame in frames:
+        output = frame.side.get(ModelOutput, last)
+        yield frame, None if output is last else output
+        last = output
+
+
+def postprocess(pair: tuple[Frame, ModelOutput | None]) -> tuple[Frame, ImageArray | None]:
+    frame, output = pair
+    return frame, output.model.postprocess(output.inputs, output.values) if output else None
+
+
+def add_overlap(detail: Detail) -> list[Stage]:
+    """Return the stages that run a model: `detail` alone, unless the host's work can run beside a GPU."""
+    model = detail.model
+    video = detail.video
+    # the draws for the uncertainty need the network again after the model's call
+    may_overlap = model.is_on_gpu and model.has_steps and not (video.uncertainty or video.realtime)
+    if not may_overlap or detail.is_asynchronous or not has_room_to_overlap(detail):
+        return [detail]
+    if video.temporal == "latent":  # `LatentBlend` needs each result for the next frame
+        return [Preprocess(detail), detail]
+    return [Preprocess(detail), detail, Postprocess(detail)]
+
+
+def has_room_to_overlap(detail: Detail) -> bool:
+    source = detail.source
+    pixels = max(detail.size[0] * detail.size[1], LARGEST_SCALE**2 * source.height * source.width)
+    return detail.count_batch(detail.model) * pixels * IMAGES_IN_FLIGHT * IMAGE_BYTES <= SHARE_OF_RAM * free_ram()

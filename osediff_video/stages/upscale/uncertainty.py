@@ -16,6 +16,6 @@ def write_uncertainty(index: int, model: Upscaler, request: Request, result: Pre
     folder, draws = Path(str(options.uncertainty)), Draws(options.draws, options.seed)
     with suppress(OSError):  # writing the map reports it
         folder.mkdir(parents=True, exist_ok=True)
-    image = with_depth((result.decode(None) if result.decode else result).array(), request.image.dtype)
+    image = with_depth(result.array(), request.image.dtype)
     spread = measure_spread(model, request, draws, image.shape[:2])
     write_map(folder / f"frame_{index + 1:08d}.png", image, spread, draws, model.identity, model.report)

@@ -4,7 +4,6 @@ Needs CUDA: `pytest -m gpu`. With OSEDIFF_REQUIRE_GPU=1 a machine without it fai
 """
 
 import os
-from collections import deque
 from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
@@ -12,7 +11,8 @@ import pytest
 import torch
 
 from image_core.device.free_memory import free_bytes
-from image_core.device.graphs import MAX_GRAPHS, Replayed
+from image_core.device.graphs import MAX_GRAPHS, Graphs
+from image_core.engines.compiled import Compilation, CompiledPart
 from image_core.models.catalogue import find_model
 from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.load import load_bundle
@@ -73,28 +73,42 @@ def test_less_memory_takes_smaller_tiles_and_gives_the_same_image(share, tiny_bu
 
 
 @torch.inference_mode()
-def test_a_graph_gives_the_same_bits_for_any_shape_and_after_the_weights_have_moved():
+def test_a_graph_gives_the_same_bits_for_any_shape():
     layer = torch.nn.Conv2d(8, 8, 3).cuda()
+    graphs = Graphs("cuda:0")
     calls = []
-    replayed = Replayed(lambda image: calls.append(1) or layer(image), layer.parameters())
-    images = [torch.randn(1, 8, side, side).cuda() for side in (16, 16, 16, *range(17, 18 + MAX_GRAPHS), 16)]
-    results = [replayed(image) for image in images[:3]]
-    assert len(calls) == 2  # one to warm up, and one to capture
-    results += [replayed(image) for image in images[3:]]
+
+    def convolve(image):
+        calls.append(1)
+        return layer(image)
+
+    sides = [side for side in (16, *range(17, 18 + MAX_GRAPHS), 16) for _ in range(4)]
+    images = [torch.randn(1, 8, side, side).cuda() for side in sides]
+    results = [graphs.call(convolve, convolve, [image]) for image in images[:4]]
+    assert len(calls) == 3  # the first call, then one to warm up, and one to capture
+    results += [graphs.call(convolve, convolve, [image]) for image in images[4:]]
     assert all(map(torch.equal, results, map(layer, images)))
-    assert len(replayed.graphs) == MAX_GRAPHS
-    layer.weight.data = 2 * layer.weight
-    assert torch.equal(replayed(images[0]), layer(images[0]))
+    assert len(graphs.graphs[convolve]) == MAX_GRAPHS
+
+
+@torch.inference_mode()
+def test_the_graph_of_a_unet_follows_weights_that_have_moved():
+    layer = torch.nn.Conv2d(8, 8, 3).cuda()
+    replayed = CompiledPart(layer, layer, Compilation(is_wanted=False), replays=True)
+    image = torch.randn(1, 8, 16, 16).cuda()
+    for _ in range(2):
+        assert all(torch.equal(replayed(image), layer(image)) for _ in range(3))
+        layer.weight.data = 2 * layer.weight
 
 
 def test_threads_share_a_graph_while_others_are_captured():
-    replayed = Replayed(lambda values: values @ values.mT)
+    graphs = Graphs("cuda:0")
 
     @torch.inference_mode()
     def is_right(number):
         with torch.cuda.stream(torch.cuda.Stream()):
-            values = torch.full((200 + number % 7, 64), float(number), device="cuda")
-            return bool((replayed(values) == 64 * number**2).all())
+            values = torch.full((200 + number // 4 % 7, 64), float(number), device="cuda")
+            return bool((graphs.call(None, lambda one: one @ one.mT, [values]) == 64 * number**2).all())
 
     with ThreadPoolExecutor(4) as pool:
         assert all(pool.map(is_right, range(100)))
@@ -103,10 +117,10 @@ def test_threads_share_a_graph_while_others_are_captured():
 @torch.inference_mode()
 def test_the_graphs_of_many_scenes_reserve_no_more_than_those_of_a_few():
     values = torch.ones(4096, 4096, device="cuda")
-    recent = deque(maxlen=2)
+    graphs = Graphs("cuda:0")
     reserved = []
-    for _ in range(12):
-        recent.append(Replayed(lambda values: ((values + 1) * (values + 2)).sum()))
-        assert recent[-1](values) == 6 * 4096**2
+    for scene in range(4 * MAX_GRAPHS):
+        for _ in range(2):
+            assert graphs.call(None, lambda one, _: ((one + 1) * (one + 2)).sum(), [values, scene]) == 6 * 4096**2
         reserved.append(torch.cuda.memory_reserved())
-    assert reserved[-1] <= reserved[3]
+    assert reserved[-1] <= reserved[2 * MAX_GRAPHS]

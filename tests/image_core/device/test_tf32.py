@@ -44,6 +44,8 @@ def test_tf32_is_off_only_within_a_call_or_a_job():
     with pytest.raises(KeyboardInterrupt), scheduler.running(*SIZE):
         scheduler.run(read_precisions, SIZE)
         assert read_precisions() == ("ieee", "ieee")  # the end of a call is not that of the job
+        assert not torch.backends.cudnn.allow_tf32 and not torch.backends.cuda.matmul.allow_tf32  # these must not raise
+        assert torch.get_float32_matmul_precision() == "highest"
         raise KeyboardInterrupt
 
     assert torch.backends._get_fp32_precision_state() == before

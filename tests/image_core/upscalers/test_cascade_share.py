@@ -6,6 +6,7 @@ import numpy as np
 import pytest
 
 from image_core.upscalers import cascade as cascade_module
+from image_core.upscalers.finishing import finish_image, make_reference
 from image_core.upscalers.interface import Request
 from osediff_video import UpscaleOptions, VideoOptions, load_upscaler, upscale_frames
 from tests.support.media_files import sample_image
@@ -18,9 +19,8 @@ def measure_share(model, deblur, is_video, scale=4):
     cascade = load_once(model).with_options(UpscaleOptions(scale, deblur=deblur))
     request = Request(np.zeros((8, 8, 3), np.uint8), start=np.zeros((16, 16, 3), np.uint8), is_video=is_video)
     start = np.zeros((8 * scale, 8 * scale, 3), np.float32)
-    result = start + 0.5
-    cascade.combine(request, start, result)
-    return 2 * result.mean()
+    reference = make_reference(cascade.make_model_request(request, start.shape[:2]), start, protects_detail=False)
+    return 2 * finish_image(start + 0.5, reference, "none", keeps_tones=False).mean()
 
 
 def test_a_video_gets_more_of_the_generator_the_softer_it_is():

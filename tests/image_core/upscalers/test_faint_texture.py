@@ -21,6 +21,6 @@ def test_a_chain_puts_it_where_the_source_had_it(tmp_path):
     source = np.random.default_rng(0).integers(98, 103, (32, 48, 1), np.uint8).repeat(3, 2)
     start = np.full((64, 96, 3), 100, np.uint8)
     drawn = np.full((128, 192, 3), 100, np.uint8)
-    result = chain.combine(Request(source, start=start, is_multi_frame=True, deep=True), start, drawn)
+    result = chain.combine(Request(source, start=start, is_multi_frame=True, deep=True), drawn)
     reduced = result.reshape(32, 4, 48, 4, 3).mean((1, 3))
     assert reduced[source == 102].min() > reduced[source == 98].mean()

@@ -20,7 +20,7 @@ from image_core.models.published import OSEDIFF
 from image_core.options.upscale import UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.step import predict_clean
-from image_core.upscalers.interface import Batch, Request
+from image_core.upscalers.interface import Request
 from image_core.upscalers.load import load_bundle
 from image_core.upscalers.load_one_step import BYTES_PER_PIXEL
 from image_core.upscalers.one_step import OneStepUpscaler
@@ -78,7 +78,7 @@ def test_guidance_and_its_negative_prompt_arrive(tiny_bundle):
     model = loaded(tiny_bundle, prompt="a cat", guidance=3.0, negative_prompt="sharp")
     text, negative = (Prompts(tiny_bundle)(words) for words in ("a cat", "sharp"))
     image = torch.rand(1, 3, 64, 64, generator=torch.Generator().manual_seed(0))
-    step = model.prepare_step(Batch([], (64, 64), Workload(1, None)), [])
+    step = model.prepare_step([], Workload(1, None))
     with torch.inference_mode():
         expected = model.generator.denoise_guided(model.generator.encode(image), text, negative, 3.0)
         assert torch.equal(model.network.predict_clean(image, step), expected)

@@ -17,6 +17,7 @@ from osediff_video.options.video import VideoOptions
 from osediff_video.stages.upscale.color_stats import STATS_FRAMES, STATS_SPAN
 from osediff_video.types import Frame
 from tests.support.jobs import upscale_video
+from tests.support.latents import encode_and_decode
 from tests.support.media_files import read
 from tests.support.pans import lossless_video, pan, spread
 from tests.support.stages import smooth_stats
@@ -48,8 +49,7 @@ def test_decoding_later_gives_the_same_image(name, tile, request):
     upscaler = request.getfixturevalue(name)
     upscaler = upscaler.with_options(replace(upscaler.options, tile_px=tile, tile_overlap_px=32))
     image = pan(1, 1)[0][0][:75, :90]  # 150 x 180: neither side divides by 8
-    (deferred,) = upscaler.predict([Request(image, defers_decoding=True)])
-    assert np.abs(deferred.decode(None).image.astype(int) - upscaler([image])[0]).max() <= 1
+    assert np.abs(encode_and_decode(upscaler, Request(image)).astype(int) - upscaler([image])[0]).max() <= 1
 
 
 def blend_video(upscaler, images):

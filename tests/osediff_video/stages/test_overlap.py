@@ -17,7 +17,6 @@ from osediff_video.planning.order import Order
 from osediff_video.planning.plan import plan_video
 from osediff_video.prefetch import map_ahead
 from osediff_video.stages.upscale import overlap
-from osediff_video.stages.upscale.stage import Detail
 from tests.support.media_files import sample_image, write_video
 from tests.support.tiny_successors import write_adcsr
 
@@ -94,24 +93,19 @@ def make_model(hook, kind=OneStepUpscaler):
 def test_results_are_those_without_overlap(clip, tiny_bundle, tmp_path, monkeypatch, name, options, video):
     path = write_adcsr(tmp_path / name).path if name == "adcsr" else {"sd": tiny_bundle.path}.get(name, name)
     model = load_on_gpu(path, **options)
-    deferred = []
-    compute = Detail.compute_call
-
-    def watch(stage, call):
-        deferred.extend(request.prepared is not None for request in call.requests)
-        return compute(stage, call)
-
-    monkeypatch.setattr(Detail, "compute_call", watch)
+    finished = []
+    postprocess = overlap.postprocess
+    monkeypatch.setattr(overlap, "postprocess", lambda pair: finished.append(pair[1]) or postprocess(pair))
     overlapped = run(clip, model, **video)
-    assert deferred and all(deferred)
-    deferred.clear()
+    assert any(finished)
+    finished.clear()
     monkeypatch.setattr(overlap, "free_ram", lambda: 0)
-    assert np.array_equal(overlapped, run(clip, model, **video)) and not deferred
+    assert np.array_equal(overlapped, run(clip, model, **video)) and not finished
 
 
 def test_the_model_runs_while_its_neighbours_are_prepared_and_finished(clip, monkeypatch):
     """Repeated frames lie between the second call and the third."""
-    done = {"make_inputs": defaultdict(threading.Event), "finish": defaultdict(threading.Event)}
+    done = {"preprocess": defaultdict(threading.Event), "postprocess": defaultdict(threading.Event)}
     running = threading.Event()
     threads = defaultdict(list)
 
@@ -131,10 +125,10 @@ def test_the_model_runs_while_its_neighbours_are_prepared_and_finished(clip, mon
         threads["model"].append(threading.get_ident())
         if call == 1:
             running.set()
-            assert done["make_inputs"][2].wait(PATIENCE_S) and done["finish"][0].wait(PATIENCE_S)
+            assert done["preprocess"][2].wait(PATIENCE_S) and done["postprocess"][0].wait(PATIENCE_S)
 
-    watch("make_inputs", 2)
-    watch("finish", 0)
+    watch("preprocess", 2)
+    watch("postprocess", 0)
     run(clip, make_model(hook), temporal="off")
     assert [len(set(each)) for each in threads.values()] == [1, 1, 1]
 
@@ -151,7 +145,7 @@ def test_a_failure_of_the_model_is_passed_on_and_leaves_no_thread(long_clip, err
     assert not list_new_threads(before)
 
 
-@pytest.mark.parametrize("method", ["make_inputs", "finish"])
+@pytest.mark.parametrize("method", ["preprocess", "postprocess"])
 def test_a_failure_beside_the_model_is_passed_on(clip, monkeypatch, method):
     def fail(*_):
         raise MemoryError
