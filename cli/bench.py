@@ -12,8 +12,8 @@ from cli.printing import say, write
 
 BENCH = "Measurement"
 COLUMNS = {
-    "case": "case", "program": "program", "steady_fps": "fps", "speedup": "speed-up", "first_frame_s": "start, s",
-    "gpu_percent": "GPU, %", "gpu_mb": "VRAM, MB",
+    "case": "case", "program": "program", "processes": "processes", "steady_fps": "fps", "speedup": "speed-up",
+    "first_frame_s": "start, s", "gpu_percent": "GPU, %", "gpu_mb": "VRAM, MB",
 }  # fmt: skip
 
 

@@ -226,11 +226,15 @@ def tabulate_temporal_filter() -> str:
 def format_gpu_table(measured: list[Row]) -> str:
     """Return what `bench` has measured on a GPU. Each speed-up is that of the case's first program over the row's."""
     forms = {"steady_fps": ".1f", "speedup": ".2f", "first_frame_s": ".1f", "gpu_percent": ".0f", "gpu_mb": ",.0f"}
+    head = ["fps", "our speed-up", "start-up, s", "GPU load, %", "VRAM, MB"]
+    if any("processes" in row for row in measured):  # older results did not record them
+        forms = {"processes": "d"} | forms
+        head = ["processes", *head]
     body = []
     for row in measured:
         numbers = ("" if row.get(key) is None else f"{row[key]:{form}}" for key, form in forms.items())
         body.append([row["case"], row["program"], *numbers])
-    return table(["case", "program", "fps", "our speed-up", "start-up, s", "GPU load, %", "VRAM, MB"], body, 2)
+    return table(["case", "program", *head], body, 2)
 
 
 def list_model_kinds() -> dict[str, Bundle]:

@@ -11,6 +11,7 @@ import numpy as np
 import pytest
 import torch
 
+from docs.make_tables import format_gpu_table
 from image_core.engines import tuned
 from image_core.engines.tuned import Tuned, read_tuned
 from image_core.errors import MediaError, ModelNotFoundError
@@ -65,6 +66,18 @@ def test_a_run_is_a_whole_process_and_its_failure_one_line():
         whole_runs.whole_process(python("raise SystemExit('no such thing')"))
 
 
+def test_a_job_that_gave_up_its_workers_counts_as_one_process():
+    notes = ["3 processes share the segments", "note: a worker stopped (killed); continuing in one process"]
+    assert [whole_runs.read_processes("\n".join(notes[:count])) for count in range(3)] == [1, 3, 1]
+
+
+def test_the_manual_shows_processes_where_they_were_recorded():
+    old = {"case": "x4", "program": "upscale", "steady_fps": 14.3}
+    assert "processes" not in format_gpu_table([old])
+    head, _, first, second = format_gpu_table([old, old | {"processes": 3}]).splitlines()
+    assert [line.split("|")[3].strip() for line in (head, first, second)] == ["processes", "", "3"]
+
+
 def test_programs_run_in_turns_and_are_compared_by_round(monkeypatch, tmp_path):
     seen, times = [], iter([4.0, 2.0, 7.0, 2.0, 2.0, 5.0, 3.0, 1.0, 6.0])
 
@@ -80,7 +93,7 @@ def test_programs_run_in_turns_and_are_compared_by_round(monkeypatch, tmp_path):
     assert seen == names * 3
     assert row["upscale"] == {
         "frames": 5, "fps": 1.67, "mp_per_s": 0.0, "seconds": 3.0, "cpu_s": 1.0, "peak_mb": None, "first_frame_s": 4.0,
-        "steady_s": 0.5, "steady_fps": 8.0, "gpu_percent": None, "gpu_mb": None,
+        "steady_s": 0.5, "steady_fps": 8.0, "gpu_percent": None, "gpu_mb": None, "processes": 1,
     }  # fmt: skip
     assert row["lanczos"]["upscale_takes_by_round"] == [2, 1, 3] and row["lanczos"]["upscale_takes"] == 2
     assert row["times_as_fast"] == 0.5 and row["by_round"] == [0.5, 1, 0.33]

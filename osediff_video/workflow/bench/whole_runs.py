@@ -1,6 +1,7 @@
 """Time whole processes in turns, their start included, and compare them round by round."""
 
 import json
+import re
 import statistics
 import subprocess
 import sys
@@ -18,7 +19,11 @@ from osediff_video.workflow.bench.programs import Program
 
 @dataclass(frozen=True)
 class Run:
-    """Hold what one process took; None where unknown. cpu_s: of all its cores. steady_s: after its first frame."""
+    """Hold what one run took; None where unknown.
+
+    cpu_s: of all its cores. peak_mb: of its largest process. steady_s: after its first frame.
+    processes: how many shared the job to its end.
+    """
 
     seconds: float
     cpu_s: float | None
@@ -27,6 +32,7 @@ class Run:
     steady_s: float | None = None
     gpu_percent: float | None = None
     gpu_mb: float | None = None
+    processes: int = 1
 
     def seconds_for(self, frames: int, done: int) -> float:
         """Extrapolate from `done` frames to `frames`, counting the start once."""
@@ -71,6 +77,7 @@ def medians(runs: Sequence[Run], frames: int, megapixels: float) -> dict[str, An
         "steady_fps": middle([run.steady_s and (frames - 1) / run.steady_s for run in runs]),
         "mp_per_s": round(megapixels / seconds, 2),
         **{field.name: middle([getattr(run, field.name) for run in runs]) for field in fields(Run)},
+        "processes": statistics.median_low(run.processes for run in runs),  # a whole number, also of two rounds
     }
 
 
@@ -84,10 +91,19 @@ def whole_process(program: Program, gpu: str = "") -> Run:
     """Run a program and return what it took. Raises MediaError with its last line if it fails."""
     command = [sys.executable, "-I", "-S", stopwatch.__file__, program.mark, gpu, *program.command]
     done = subprocess.run(command, capture_output=True, check=False)
+    messages = done.stderr.decode(errors="replace")
     if done.returncode:
-        lines = done.stderr.decode(errors="replace").strip().splitlines() or ["no message"]
+        lines = messages.strip().splitlines() or ["no message"]
         raise MediaError(f"a measured run failed with exit code {done.returncode}: {lines[-1]}")
-    return Run(**json.loads(done.stdout))
+    return Run(**json.loads(done.stdout), processes=read_processes(messages))
+
+
+def read_processes(messages: str) -> int:
+    """Return how many workers `upscale --json` has reported on standard error; 1 if none, or if it gave them up."""
+    shared = re.search(r"(\d+) processes share the segments", messages)
+    if shared is None or "continuing in one process" in messages:
+        return 1
+    return int(shared[1])
 
 
 def content(path: Path) -> tuple[int, float]:
