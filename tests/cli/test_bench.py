@@ -148,7 +148,7 @@ def test_a_case_needs_a_gpu():
 @pytest.mark.slow
 def test_the_programs_of_a_gpu_case_run_on_a_cpu(video):
     rows = list(gpu.time_job("x2", "cpu", "", video, 4, 1, lambda _: None))
-    assert [row["frames"] for row in rows] == [4, 2, 4, 4, 2]
+    assert [row["frames"] for row in rows] == [4, 2, 4]
     assert all(row["steady_fps"] for row in rows)
 
 

@@ -1,6 +1,5 @@
 """Measure a GPU: the default jobs beside the usual loop and the encoder alone, and sd21 beside plain diffusers."""
 
-import os
 import tempfile
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
@@ -20,7 +19,7 @@ JOBS = {"x4": ("lite", 4, (480, 640)), "x2": ("lite-x2", 2, (540, 960))}
 """The model, the scale, and the height and width of the synthetic clip."""
 
 USUAL_CASES = (*JOBS, "sd21")
-FRAMES = 384
+FRAMES = 192
 Row = dict[str, Any]
 
 
@@ -60,26 +59,23 @@ def time_job(
     rounds: int,
     report: Callable[[str], None],
 ) -> Iterator[Row]:
-    """Yield a row for each program, with and without encoding. All get the options of the job's encoder."""
+    """Yield a row for each program. All get the options of the job's encoder."""
     model, scale, shape = JOBS[case]
     with tempfile.TemporaryDirectory() as name:
         video = Path(name, f"clip{source.suffix if source else '.mp4'}")
         video = first_frames(source, frames or FRAMES, video) if source else write_clip(video, frames or FRAMES, *shape)
         short = first_frames(video, max(2, (frames or FRAMES) // 2), video.with_stem("short"))
-        ours, theirs, null = Path(name, "ours.mkv"), Path(name, "theirs.mkv"), Path(os.devnull)
+        ours = Path(name, "ours.mkv")
+        theirs = Path(name, "theirs.mkv")
         plan = plan_video(Order(video, ours, scale))
         x264 = dict(encoder_for_device(plan, is_on_gpu=True).options)
-        encoded = {
-            "upscale": upscale_command(video, ours, [f"--model={model}", f"--scale={scale}", f"--device={device}"]),
+        flags = [f"--model={model}", f"--scale={scale}", f"--device={device}"]
+        programs = {
+            "upscale": upscale_command(video, ours, flags),
             "realesr-general": loop_command("general", short, theirs, plan.upscaled_size, device, x264),
             "encoder alone": loop_command("encoder", ours, theirs, x264),
         }
-        unencoded = {
-            "upscale": loop_command("unencoded", video, null, model, scale, device),
-            "realesr-general": loop_command("general", short, null, plan.upscaled_size, device, x264),
-        }
-        for label, programs in {"x264": encoded, "not encoded": unencoded}.items():
-            runs = runs_of(programs, rounds, report, gpu)
-            for program in programs:
-                facts = {"case": f"{plan.info.width}x{plan.info.height} {case}, {label}", "program": program}
-                yield facts | {"rounds": rounds} | runs[program]
+        label = f"{plan.info.width}x{plan.info.height} {case}"
+        runs = runs_of(programs, rounds, report, gpu)
+        for program in programs:
+            yield {"case": f"{label}, x264", "program": program, "rounds": rounds} | runs[program]

@@ -8,7 +8,6 @@ Each function is one whole process: `python -c "from osediff_video.workflow.benc
 import importlib.util
 import os
 from collections.abc import Callable, Iterable
-from contextlib import redirect_stdout
 from itertools import islice
 from pathlib import Path
 from typing import Any, cast
@@ -18,14 +17,12 @@ import numpy as np
 from av.video.frame import PictureType
 
 from image_core.device.memory import Size
-from image_core.device.own_process import setting_up
 from image_core.device.processor import cores
 from image_core.errors import ModelNotFoundError
 from image_core.models.catalogue import find_model, installed
 from image_core.networks.community.compact_weights import find_main_file
 from image_core.networks.community.providers import import_runtime
 from image_core.options.upscale import UpscaleOptions
-from osediff_video.options.video import VideoOptions
 from osediff_video.types import ImageArray
 
 CRF, PRESET = 16, "medium"
@@ -51,11 +48,9 @@ def loop(source: Path, target: Path, enlarge: Enlarge, size: Size | None = None,
 def write_frames(
     frames: Iterable[av.VideoFrame], target: str, rate: Any, size: Size | None, x264: Options | None
 ) -> int:
-    """Encode frames, and return their number. For the null device, they are only converted to YUV."""
-    is_dropped = target == os.devnull
-    with av.open(target, "w", "null" if is_dropped else None) as writer:
-        options = {} if is_dropped else x264 or {"crf": str(CRF), "preset": PRESET}
-        stream = writer.add_stream("rawvideo" if is_dropped else "libx264", rate, options)
+    """Encode frames, and return their number."""
+    with av.open(target, "w") as writer:
+        stream = writer.add_stream("libx264", rate, x264 or {"crf": str(CRF), "preset": PRESET})
         for count, frame in enumerate(frames, 1):
             if count == 1:
                 stream.codec_context.height, stream.codec_context.width = size or (frame.height, frame.width)
@@ -110,19 +105,6 @@ def plain(source: str, target: str, model: str = "lite", scale: float = 4) -> in
 
     upscaler = load_upscaler(model, UpscaleOptions(scale), engine="torch")
     return loop(Path(source), Path(target), lambda image: upscaler([image])[0])
-
-
-def unencoded(source: str, target: str, model: str, scale: float, device: str) -> None:
-    """Run a job of ours whose raw frames go to `target`, the null device."""
-    with setting_up():
-        from osediff_video.api.video import upscale
-
-    def report(progress: Any) -> None:
-        os.write(1, f"{FIRST_FRAME if progress.frames == 1 else progress.frames}\n".encode())
-
-    with Path(target).open("w") as null, redirect_stdout(null):
-        raw = VideoOptions(pipe_format="y4m")
-        upscale(source, "-", model=model, scale=scale, device=device, video=raw, progress=report)
 
 
 def peer(source: str, target: str, size: tuple[int, int] | None = None) -> int:

@@ -1,6 +1,5 @@
 """Build the command lines that `bench` times. All of them encode with x264 at the same settings."""
 
-import os
 import shutil
 import sys
 from collections.abc import Sequence
@@ -42,7 +41,7 @@ def loop_command(function: str, source: Path, target: Path, *arguments: object) 
     """Return a call of a function of `peers`."""
     call = f"{function}(*{(str(source), str(target), *arguments)!r})"
     command = [sys.executable, "-c", f"from osediff_video.workflow.bench.peers import {function}; {call}"]
-    return Program(command, source if target == Path(os.devnull) else target)
+    return Program(command, target)
 
 
 def check_installed(against: Sequence[str], span_file: Path | None) -> None:
