@@ -78,6 +78,8 @@ def bench(source: Path | None, against: tuple[str, ...], rounds: int, tune: bool
 
     That is 960x540 to 1080p for the x2 models, else 320x180 to 720p. Every program encodes with x264 medium, CRF 16.
     On a CUDA or ROCm GPU, a table of the cases x4, x2 and sd21 follows, unless a model or a program is named.
+    A job that is long enough for several processes runs once, for x4, x2 and the synthetic clip on a CPU, unless it
+    would take too long.
     """
     cases = values.pop("cases")
     is_default = not (tune or against) and {values[name] for name in ("model", "precision", "engine")} == {"auto"}

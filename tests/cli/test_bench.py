@@ -3,22 +3,38 @@
 import json
 import shutil
 import sys
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import MagicMock
 
+import av
 import numpy as np
 import pytest
 import torch
 
 from docs.make_tables import format_gpu_table
+from image_core.device.processor import cores
 from image_core.engines import tuned
 from image_core.engines.tuned import Tuned, read_tuned
 from image_core.errors import MediaError, ModelNotFoundError
 from image_core.models.catalogue import find_model
 from image_core.models.load_generator import load_generator
 from image_core.networks.compact.export import read_compact
-from osediff_video.workflow.bench import complexity, gpu, measure, peers, programs, stopwatch, tune, whole_runs
+from osediff_video import probe
+from osediff_video.run.processes import layout
+from osediff_video.workflow.bench import (
+    clip,
+    complexity,
+    gpu,
+    long_job,
+    measure,
+    peers,
+    programs,
+    stopwatch,
+    tune,
+    whole_runs,
+)
 from tests.cli.test_cli import run
 from tests.support.media_files import sample_image, write_video
 
@@ -141,14 +157,62 @@ def test_each_row_of_a_gpu_is_compared_with_ours_of_its_case(monkeypatch):
     assert "--case" in run("bench", "--case", "x4", "--model", "fast", code=2)
 
 
+@pytest.mark.parametrize("suffix", [".mp4", ".mkv"])
+def test_a_repeated_clip_has_every_frame_at_an_even_rate(suffix, tmp_path):
+    source = clip.write_clip(tmp_path / f"in{suffix}", 10, 32, 48)
+    with av.open(clip.repeat_frames(source, 30, tmp_path / f"long{suffix}")) as reader:
+        frames = list(reader.decode(video=0))
+    assert [frame.time for frame in frames] == pytest.approx([number / 24 for number in range(30)], abs=0.003)
+    assert np.array_equal(frames[3].to_ndarray(), frames[23].to_ndarray())
+
+
+def test_the_long_job_follows_the_layout_and_is_bounded(tmp_path, monkeypatch):
+    plan = probe(clip.write_clip(tmp_path / "in.mp4", 2, 32, 48), scale=2)
+    segment_pixels = plan.segment_frames * plan.height * plan.width
+    monkeypatch.setattr(long_job, "default_threads", lambda: 16)
+    monkeypatch.setattr(layout, "LEAST_GPU_PIXELS", 4.2 * segment_pixels)
+    monkeypatch.setattr(layout, "MOST_ON_GPU", 3)
+
+    def choose_segments(affordable):
+        fps = (affordable + 0.5) * plan.segment_frames / long_job.MAX_SECONDS
+        frames = long_job.choose_frames(plan, "lite-x2", fps, is_on_gpu=True)
+        return frames and frames / plan.segment_frames
+
+    # two processes need 9 segments, and three need 13; even shares are preferred
+    chosen = {affordable: choose_segments(affordable) for affordable in (1, 8, 9, 12, 14, 99)}
+    assert chosen == {1: None, 8: None, 9: 9, 12: 10, 14: 13, 99: 15}
+
+
+@pytest.mark.skipif(cores() < 2, reason="needs two cores")
+def test_the_long_job_runs_in_several_processes(tmp_path, monkeypatch):
+    source = clip.write_clip(tmp_path / "in.mp4", 48, 32, 48)
+    plan = probe(source, scale=2)
+    least_pixels = 2 * plan.segment_frames * plan.height * plan.width
+    monkeypatch.setattr(layout, "LEAST_PIXELS", least_pixels)
+    monkeypatch.setenv("OMP_NUM_THREADS", "2")
+    lowered = f"from osediff_video.run.processes import layout; layout.LEAST_PIXELS = {least_pixels}"
+    entry = f"{lowered}; import runpy; runpy.run_module('osediff_video', run_name='__main__')"
+
+    def upscale_command(*arguments):
+        usual = programs.upscale_command(*arguments)
+        return replace(usual, command=[sys.executable, "-c", entry, *usual.command[3:]])
+
+    monkeypatch.setattr(long_job, "upscale_command", upscale_command)
+    short = {"processes": 1, "frames": 48, "steady_fps": 10}
+    row = long_job.time_long_job(source, plan, "none", ["--model=none", "--scale=2"], short, lambda _: None)
+    assert row["processes"] == 2
+    assert row["frames"] == 4 * plan.segment_frames
+
+
 def test_a_case_needs_a_gpu():
     assert "GPU" in run("bench", "--case", "x4", "--device", "cpu", code=2)
 
 
 @pytest.mark.slow
-def test_the_programs_of_a_gpu_case_run_on_a_cpu(video):
+def test_the_programs_of_a_gpu_case_run_on_a_cpu(video, monkeypatch):
+    monkeypatch.setattr(gpu, "time_long_job", lambda *_: {"frames": 99, "steady_fps": 1.0})
     rows = list(gpu.time_job("x2", "cpu", "", video, 4, 1, lambda _: None))
-    assert [row["frames"] for row in rows] == [4, 2, 4]
+    assert [row["frames"] for row in rows] == [4, 2, 4, 99]
     assert all(row["steady_fps"] for row in rows)
 
 

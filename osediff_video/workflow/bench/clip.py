@@ -1,5 +1,7 @@
-"""Make the clip that is measured: a synthetic one, or the beginning of a video."""
+"""Make the clip that is measured: a synthetic one, or a video that is cut or repeated."""
 
+import math
+from collections.abc import Iterator
 from fractions import Fraction
 from itertools import islice
 from pathlib import Path
@@ -50,3 +52,42 @@ def first_frames(source: Path, frames: int, target: Path) -> Path:
     except (av.FFmpegError, ValueError) as error:
         raise MediaError(f"{source}: cannot be cut to {frames} frames ({reason(error)}); give a short video") from error
     return target
+
+
+def repeat_frames(source: Path, frames: int, target: Path) -> Path:
+    """Copy so many frames of a video as `first_frames` does, starting over where it ends. Raises MediaError."""
+    try:
+        with av.open(str(source)) as reader, av.open(str(target), "w") as writer:
+            stream = writer.add_stream_from_template(reader.streams.video[0], opaque=True)
+            for packet in islice(loop_packets(source), frames):
+                packet.stream = stream
+                writer.mux(packet)
+    except (av.FFmpegError, ValueError) as error:
+        raise MediaError(f"{source}: cannot be repeated to {frames} frames ({reason(error)}); give an MP4") from error
+    return target
+
+
+def loop_packets(source: Path) -> Iterator[av.Packet]:
+    """Yield the packets of a video endlessly, with timestamps that go on rising."""
+    offset = 0
+    last_dts: int | None = None
+    while True:
+        start = math.inf
+        end = -math.inf
+        with av.open(str(source)) as reader:
+            for packet in (packet for packet in reader.demux(video=0) if packet.size):
+                time = packet.dts if packet.pts is None else packet.pts
+                if time is not None:
+                    start = min(start, time)
+                    end = max(end, time + (packet.duration or 1))
+                if packet.pts is not None:
+                    packet.pts += offset
+                if packet.dts is not None:
+                    packet.dts += offset
+                elif last_dts is not None:  # Matroska gives none for its first packets, and the muxer would guess wrong
+                    packet.dts = last_dts + 1
+                last_dts = packet.dts
+                yield packet
+        if end < start:
+            raise ValueError("it has no timestamps")
+        offset += int(end - start)

@@ -12,6 +12,7 @@ from osediff_video.job.encoder_pace import encoder_for_device
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import plan_video
 from osediff_video.workflow.bench.clip import first_frames, write_clip
+from osediff_video.workflow.bench.long_job import time_long_job
 from osediff_video.workflow.bench.programs import loop_command, upscale_command
 from osediff_video.workflow.bench.whole_runs import runs_of
 
@@ -19,7 +20,7 @@ JOBS = {"x4": ("lite", 4, (480, 640)), "x2": ("lite-x2", 2, (540, 960))}
 """The model, the scale, and the height and width of the synthetic clip."""
 
 USUAL_CASES = (*JOBS, "sd21")
-FRAMES = 192
+FRAMES = 384
 Row = dict[str, Any]
 
 
@@ -59,7 +60,7 @@ def time_job(
     rounds: int,
     report: Callable[[str], None],
 ) -> Iterator[Row]:
-    """Yield a row for each program. All get the options of the job's encoder."""
+    """Yield a row for each program, and one for a long job of ours. All get the options of the job's encoder."""
     model, scale, shape = JOBS[case]
     with tempfile.TemporaryDirectory() as name:
         video = Path(name, f"clip{source.suffix if source else '.mp4'}")
@@ -79,3 +80,5 @@ def time_job(
         runs = runs_of(programs, rounds, report, gpu)
         for program in programs:
             yield {"case": f"{label}, x264", "program": program, "rounds": rounds} | runs[program]
+        if long_job := time_long_job(source or video, plan, model, flags, runs["upscale"], report, gpu):
+            yield {"case": f"{label}, long job", "program": "upscale"} | long_job

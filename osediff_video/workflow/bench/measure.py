@@ -11,9 +11,12 @@ from image_core.models.catalogue import resolve_tier
 from image_core.options.upscale import Engine, Precision
 from image_core.upscalers.choice import Choice, choose_model
 from osediff_video.options.video import VideoOptions
+from osediff_video.planning.order import Order
+from osediff_video.planning.plan import plan_video
 from osediff_video.sources.open import open_source
 from osediff_video.workflow.bench.clip import COMPACT_CLIP, FRAMES, HEIGHT, SCALE, WIDTH, first_frames, write_clip
 from osediff_video.workflow.bench.complexity import count_complexity
+from osediff_video.workflow.bench.long_job import time_long_job
 from osediff_video.workflow.bench.peers import CRF, PRESET
 from osediff_video.workflow.bench.programs import check_installed, lanczos_command, loop_command, upscale_command
 from osediff_video.workflow.bench.whole_runs import runs_of
@@ -41,6 +44,7 @@ def bench(
     against: "lanczos" is FFmpeg's, "span" the model `span_file` in onnxruntime, "peer" realesr-animevideov3 in ncnn,
     "plain" the same model in a plain loop. With one of the first two, "auto" is lite-x2.
     peer_frames: the last three stop after so many frames, and their time is extrapolated.
+    With none of source, frames and against, a CPU also gets a "long_job" in several processes, if it is fast enough.
     Raises ModelNotFoundError, CheckpointError, or MediaError for a run that fails.
     """
     others = [against] if isinstance(against, str) else list(against or ())
@@ -71,7 +75,13 @@ def bench(
             "plain": loop_command("plain", short, target, path, scale),
         }
         row["size"] = f"{info.width}x{info.height} to {size[1]}x{size[0]}"
-        return row | runs_of({name: known[name] for name in ("upscale", *others)}, rounds, report)
+        row |= runs_of({name: known[name] for name in ("upscale", *others)}, rounds, report)
+        may_share = choice.device == "cpu" and choice.engine not in ("torch", "vulkan")
+        if may_share and not (source or frames or others):
+            plan = plan_video(Order(video, folder / "long.mkv", scale))
+            if long_job := time_long_job(video, plan, path, flags, row["upscale"], report):
+                row["long_job"] = long_job
+        return row
 
 
 def model_facts(choice: Choice) -> dict[str, Any]:
