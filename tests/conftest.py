@@ -21,7 +21,6 @@ if os.environ.pop("PYTHONDONTWRITEBYTECODE", None):  # else each process compile
 import pytest
 
 SHARED = Path(__file__).parent.parent.parent / "shared"
-MAX_PACKED_LAYERS = 1000
 
 os.environ.setdefault("WAKEPY_FAKE_SUCCESS", "1")  # a long test asks nothing of the desktop
 
@@ -39,36 +38,6 @@ def pytest_terminal_summary(terminalreporter):
             f"No ../shared: {skipped} tests on real files were skipped, and tests/oracle (parity with the authors' "
             "code) was not collected. See CONTRIBUTING.md."
         )
-
-
-@pytest.fixture(autouse=True, scope="module")
-def _short_collections():
-    # the same for the libraries and caches that earlier tests have loaded
-    gc.collect()
-    gc.freeze()
-
-
-@pytest.fixture(autouse=True, scope="session")
-def _weights_packed_once():
-    # thousands of jobs load the same few models, and packing their weights takes longer than a small job's frames
-    from image_core.kernel.binding import Binding
-
-    pack_weights = Binding.pack_weights
-    packed = {}
-
-    def pack_once(binding, weights, for_project=False):
-        layout = binding.functions.panel(len(weights)), binding.int16, for_project
-        key = layout, weights.shape, weights.tobytes()
-        if len(packed) > MAX_PACKED_LAYERS:
-            packed.clear()
-        result = packed.get(key)
-        if result is None:
-            result = packed[key] = pack_weights(binding, weights, for_project)
-        return result
-
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(Binding, "pack_weights", pack_once)
-        yield
 
 
 @pytest.fixture(autouse=True, scope="session")

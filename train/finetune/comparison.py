@@ -102,13 +102,9 @@ class Comparison:
         """Return the mean scores. The difference of two medians would not be the verdict's median change."""
         lines = [f"{'held out, mean':<24}" + "".join(f"{name.upper():>10}" for name in self.scores[TUNED])]
         for model, scores in self.scores.items():
-            cells = [format_cell(values, 2 if name == "psnr" else 3) for name, values in scores.items()]
+            cells = [f"{np.mean(values):.{2 if name == 'psnr' else 3}f}" for name, values in scores.items()]
             lines.append(f"{model:<24}" + "".join(f"{cell:>10}" for cell in cells))
         return lines
-
-
-def format_cell(values: list[float], digits: int) -> str:
-    return f"{np.mean(values):.{digits}f}"
 
 
 def compare_models(
