@@ -49,7 +49,7 @@ COLUMNS = {
     BENCH,
     "--frames",
     type=click.IntRange(1),
-    help="Number of frames to upscale.  [default: all of SOURCE; else 96 for x2, 72 for x4; 192 for a --case]",
+    help="Number of frames to upscale.  [default: all of SOURCE; else 96 for x2, 72 for x4; 384 for a --case]",
 )
 @option(
     BENCH,
