@@ -163,7 +163,7 @@ class OSEDiffPipeline:
         requests = [Request(source) for source in images]
         if isinstance(upscaler, RestoredUpscaler):
             requests = [upscaler.restore(request, size)[1] for request in requests]
-        return upload_images([model.preprocess(request, size).padded for request in requests], self.device)
+        return upload_images([model.preprocess_request(request, size).padded for request in requests], self.device)
 
     @torch.no_grad()
     def predict_latent(self, image: ImageArray, options: UpscaleOptions) -> Tensor:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Hashable
 from dataclasses import fields, is_dataclass, replace
-from typing import Any
+from typing import Any, cast
 
 import numpy as np
 
@@ -37,4 +37,4 @@ def flatten(value: Any, arrays: list[Array]) -> Hashable:
         return type(value), *[flatten(item, arrays) for item in value]
     if is_dataclass(value) and not isinstance(value, type):
         return type(value), *[flatten(getattr(value, field.name), arrays) for field in fields(value)]
-    return type(value), value
+    return cast(Hashable, (type(value), value))

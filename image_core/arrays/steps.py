@@ -15,9 +15,9 @@ from image_core.arrays.placement import Device, move
 from image_core.step import Array
 
 if TYPE_CHECKING:
-    pass
+    from image_core.device.graphs import Graphs
 
-GRAPHS = ContextVar["Graphs | None"]("graphs", default=None)
+GRAPHS: "ContextVar[Graphs | None]" = ContextVar("graphs", default=None)
 """Those of the running video. Without them, steps run operation by operation."""
 
 CHECKSUMS = ContextVar[list[Array] | None]("checksums", default=None)

@@ -35,7 +35,7 @@ class _WithoutTF32:
         on_cpu: Any = torch.backends.mkldnn.matmul  # type: ignore[attr-defined]
         with suppress(RuntimeError):  # the caller has set only the newer ones
             if cudnn.allow_tf32:
-                kept = cudnn.enabled, cudnn.benchmark, cudnn.benchmark_limit, cudnn.deterministic  # type: ignore[attr-defined]
+                kept = cudnn.enabled, cudnn.benchmark, cudnn.benchmark_limit, cudnn.deterministic
                 self.undo.enter_context(cudnn.flags(*kept, allow_tf32=False))
         with suppress(RuntimeError):
             if (precision := torch.get_float32_matmul_precision()) != "highest":

@@ -120,8 +120,10 @@ class AdcSRUpscaler(Upscaler):
 
     def forward(self, batch: Batch) -> list[Prediction]:
         def upscale(request: Request) -> ImageArray:
-            inputs = self.preprocess(request, batch.size, batch.workload)
-            return self.postprocess(inputs, self.compute_tiles(inputs, batch.workload))  # each is freed when stitched
+            inputs = self.preprocess_request(request, batch.size, batch.workload)
+            return self.postprocess_output(
+                inputs, self.compute_tiles(inputs, batch.workload)
+            )  # each is freed when stitched
 
         return predict_each(batch, upscale)
 
@@ -129,10 +131,10 @@ class AdcSRUpscaler(Upscaler):
     def has_steps(self) -> bool:
         return True
 
-    def preprocess(self, request: Request, size: Size, workload: Workload | None = None) -> Inputs:
+    def preprocess_request(self, request: Request, size: Size, workload: Workload | None = None) -> Inputs:
         return Inputs(request, size, read_source(request, self.find_array_device(size, workload)))
 
-    def infer(self, inputs: Sequence[Inputs], size: Size, workload: Workload) -> list[Tiles]:  # noqa: ARG002
+    def infer_batch(self, inputs: Sequence[Inputs], size: Size, workload: Workload) -> list[Tiles]:  # noqa: ARG002
         outputs = []
         for index, one in enumerate(inputs):
             with numbering_from(index):
@@ -157,7 +159,7 @@ class AdcSRUpscaler(Upscaler):
         check_result(result)
         return crop(result, SCALE * height, SCALE * width).permute(0, 2, 3, 1).contiguous().to(tiles.device)
 
-    def postprocess(self, inputs: Inputs, output: Tiles) -> ImageArray:
+    def postprocess_output(self, inputs: Inputs, output: Tiles) -> ImageArray:
         """Stitch the tiles. As in the makers' code, AdaIN reads the small source and comes before the clamp."""
         request, size, source = inputs
         device = get_device(source)

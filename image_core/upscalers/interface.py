@@ -55,8 +55,9 @@ class Upscaler(Traits):
     """Upscale batches of images with a loaded model and its settings. Knows nothing of files or time.
 
     A kind of model is a subclass that implements `forward`. Threads may share an instance.
-    It may also offer `forward` in steps, which a video's stages call: `preprocess`, `infer` and `postprocess`. With a
-    latent, `encode` and `decode` are the two halves of `infer`. Only the model reads the values between its steps.
+    It may also offer `forward` in steps, which a video's stages call: `preprocess_request`, `infer_batch` and
+    `postprocess_output`. With a latent, `encode_batch` and `decode_latent` are the two halves of `infer_batch`.
+    Only the model reads the values between its steps.
 
     planner: knows the device and the model's memory per pixel. identity: distinguishes weights and precisions.
     report: called with a message when memory runs short or half precision overflows.
@@ -103,26 +104,26 @@ class Upscaler(Traits):
 
     @property
     def has_steps(self) -> bool:
-        """Return whether `preprocess` and `postprocess` do work that can run beside the networks."""
+        """Return whether its first and its last step do work that can run beside the networks."""
         return False
 
-    def preprocess(self, request: Request, size: Size, workload: Workload | None = None) -> Any:  # noqa: ARG002
+    def preprocess_request(self, request: Request, size: Size, workload: Workload | None = None) -> Any:  # noqa: ARG002
         """Return the input of the networks for one image. This runs none of them."""
         return request
 
-    def infer(self, inputs: Sequence[Any], size: Size, workload: Workload) -> list[Any]:
+    def infer_batch(self, inputs: Sequence[Any], size: Size, workload: Workload) -> list[Any]:
         """Run the networks on a batch. Any thread may read the outputs. Raises NotFiniteError."""
         return [prediction.download().image for prediction in self.forward_requests(inputs, size, workload)]
 
-    def postprocess(self, inputs: Any, output: Any) -> ImageArray:  # noqa: ARG002
+    def postprocess_output(self, inputs: Any, output: Any) -> ImageArray:  # noqa: ARG002
         """Return the result of one image. This runs no network, and may overwrite the output."""
         return cast(ImageArray, output)
 
-    def encode(self, inputs: Sequence[Any], size: Size, workload: Workload) -> list[Any] | None:
+    def encode_batch(self, inputs: Sequence[Any], size: Size, workload: Workload) -> list[Any] | None:
         """Run a batch up to the latent blend; None if the workload has none. Raises NotFiniteError."""
         raise NotImplementedError
 
-    def decode(self, inputs: Any, latent: Any, previous: Previous | None, workload: Workload) -> tuple[Any, Any]:
+    def decode_latent(self, inputs: Any, latent: Any, previous: Previous | None, workload: Workload) -> tuple[Any, Any]:
         """Blend a latent with the previous frame. Return the output, and the next frame's `Previous.features`."""
         raise NotImplementedError
 

@@ -119,15 +119,15 @@ class OneStepUpscaler(Upscaler):
         return other
 
     def forward(self, batch: Batch) -> list[Prediction]:
-        inputs = [self.preprocess(request, batch.size, batch.workload) for request in batch.requests]
-        outputs = self.infer(inputs, batch.size, batch.workload)
-        return [Prediction(self.postprocess(*pair)) for pair in zip(inputs, outputs, strict=True)]
+        inputs = [self.preprocess_request(request, batch.size, batch.workload) for request in batch.requests]
+        outputs = self.infer_batch(inputs, batch.size, batch.workload)
+        return [Prediction(self.postprocess_output(*pair)) for pair in zip(inputs, outputs, strict=True)]
 
     @property
     def has_steps(self) -> bool:
         return type(self).forward is OneStepUpscaler.forward  # they would bypass that of a user's subclass
 
-    def preprocess(self, request: Request, size: Size, workload: Workload | None = None) -> Inputs:
+    def preprocess_request(self, request: Request, size: Size, workload: Workload | None = None) -> Inputs:
         device = self.find_array_device(size, workload)
         image = request.image if request.start is None else request.start
         return self.make_inputs(request, run_step(device, upsample, image if device else to_host(image), size))
@@ -140,17 +140,19 @@ class OneStepUpscaler(Upscaler):
         protects = self.protects_detail and min(size[0] / len(image), size[1] / image.shape[1]) >= LEAST_SCALE
         return Inputs(request, pad_to_latent(start), strength, make_reference(request, start, protects))
 
-    def infer(self, inputs: Sequence[Inputs], size: Size, workload: Workload) -> list[Values]:  # noqa: ARG002
+    def infer_batch(self, inputs: Sequence[Inputs], size: Size, workload: Workload) -> list[Values]:  # noqa: ARG002
         return self.run_network(self.network.generate, inputs, workload) or []
 
-    def encode(self, inputs: Sequence[Inputs], size: Size, workload: Workload) -> list[Any] | None:  # noqa: ARG002
+    def encode_batch(self, inputs: Sequence[Inputs], size: Size, workload: Workload) -> list[Any] | None:  # noqa: ARG002
         return self.run_network(self.network.predict_latents, inputs, workload)
 
-    def decode(self, inputs: Inputs, latent: Any, previous: Previous | None, workload: Workload) -> tuple[Values, Any]:
+    def decode_latent(
+        self, inputs: Inputs, latent: Any, previous: Previous | None, workload: Workload
+    ) -> tuple[Values, Any]:
         step = Step([inputs.padded], self.options, workload, is_serial=True, report=self.scheduler.report_once)
         return self.network.decode_latent(latent, step, previous)
 
-    def postprocess(self, inputs: Inputs, output: Values) -> ImageArray:
+    def postprocess_output(self, inputs: Inputs, output: Values) -> ImageArray:
         arguments = output, inputs.reference, self.color_fix, self.options.keep_tones, inputs.request.white
         if self.color_fix != "none" or self.options.keep_tones:  # these compute partly on the host
             return finish_and_round(*arguments)

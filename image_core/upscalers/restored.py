@@ -141,25 +141,27 @@ class RestoredUpscaler(Upscaler):
     def has_steps(self) -> bool:
         return self.model.has_steps or not self.model.has_latent  # see `OneStepUpscaler.has_steps`
 
-    def preprocess(self, request: Request, size: Size, workload: Workload | None = None) -> RestoredInputs:
+    def preprocess_request(self, request: Request, size: Size, workload: Workload | None = None) -> RestoredInputs:
         """Preprocess a request with a start."""
-        return RestoredInputs(request, self.model.preprocess(self.make_model_request(request, size), size, workload))
+        return RestoredInputs(
+            request, self.model.preprocess_request(self.make_model_request(request, size), size, workload)
+        )
 
-    def infer(self, inputs: Sequence[RestoredInputs], size: Size, workload: Workload) -> list[Any]:
+    def infer_batch(self, inputs: Sequence[RestoredInputs], size: Size, workload: Workload) -> list[Any]:
         model = self.model.with_callbacks(self.model.report, self.progress)
-        return model.infer([one.of_model for one in inputs], size, workload)
+        return model.infer_batch([one.of_model for one in inputs], size, workload)
 
-    def encode(self, inputs: Sequence[RestoredInputs], size: Size, workload: Workload) -> list[Any] | None:
+    def encode_batch(self, inputs: Sequence[RestoredInputs], size: Size, workload: Workload) -> list[Any] | None:
         model = self.model.with_callbacks(self.model.report, self.progress)
-        return model.encode([one.of_model for one in inputs], size, workload)
+        return model.encode_batch([one.of_model for one in inputs], size, workload)
 
-    def decode(
+    def decode_latent(
         self, inputs: RestoredInputs, latent: Any, previous: Previous | None, workload: Workload
     ) -> tuple[Any, Any]:
-        return self.model.decode(inputs.of_model, latent, previous, workload)
+        return self.model.decode_latent(inputs.of_model, latent, previous, workload)
 
-    def postprocess(self, inputs: RestoredInputs, output: Any) -> ImageArray:
-        return self.combine(inputs.request, self.model.postprocess(inputs.of_model, output))
+    def postprocess_output(self, inputs: RestoredInputs, output: Any) -> ImageArray:
+        return self.combine(inputs.request, self.model.postprocess_output(inputs.of_model, output))
 
 
 def get_first_stage(model: Upscaler) -> CompactUpscaler | None:

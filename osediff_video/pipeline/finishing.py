@@ -21,11 +21,11 @@ if TYPE_CHECKING:
 
 
 class Transfer(NamedTuple):
-    """Hold a rounded frame. wait: returns the first `count` arrays of its picture, and then the checksums."""
+    """Hold a rounded frame. wait: returns so many `planes` of its picture, and then the checksums."""
 
     frame: Frame
     wait: Callable[[], Sequence[NDArray[Any]]]
-    count: int
+    planes: int
 
 
 def round_frame(
@@ -49,9 +49,9 @@ def finish_frame(transfer: Transfer) -> Frame:
     """Wait for a frame, and resize its alpha. Raises NotFiniteError."""
     frame = transfer.frame
     arrays = transfer.wait()
-    if not all(np.isfinite(checksum).all() for checksum in arrays[transfer.count :]):
+    if not all(np.isfinite(checksum).all() for checksum in arrays[transfer.planes :]):
         raise NotFiniteError(0)
-    if transfer.count:
+    if transfer.planes:
         downloaded = iter(arrays)
         frame = replace(frame, pixels=map_arrays(lambda _: next(downloaded), frame.pixels))
     if frame.alpha is None:

@@ -211,8 +211,10 @@ class Picture(Unrounded):
         restored = self.list_restored()
         targets = self.grid.layouts
         if self.is_adjusted:
-            made = [resample(*own, target) for own, target in zip(restored, targets, strict=False)]
-            pairs = [(plane, resample_source(self.placed, index, targets[index])) for index, plane in enumerate(made)]
+            resampled = [resample(*own, target) for own, target in zip(restored, targets, strict=False)]
+            pairs = [
+                (plane, resample_source(self.placed, index, targets[index])) for index, plane in enumerate(resampled)
+            ]
             adjusted = apply_strength_and_colors(pairs, self)
             restored = list(zip(adjusted, targets, strict=False))
         planes = self.planes

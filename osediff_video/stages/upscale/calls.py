@@ -18,21 +18,24 @@ def infer_batch(model: Upscaler, items: Sequence[Item], size: Size, workload: Wo
     if len(requests) == len(items):
         return list(model.forward_requests(requests, size, workload))
     inputs = preprocess_requests(model, items, size, workload)
-    return [ModelOutput(model, *pair) for pair in zip(inputs, model.infer(inputs, size, workload), strict=True)]
+    return [ModelOutput(model, *pair) for pair in zip(inputs, model.infer_batch(inputs, size, workload), strict=True)]
 
 
 def encode_batch(model: Upscaler, items: Sequence[Item], size: Size, workload: Workload) -> list[Result]:
     """Return the latents for `LatentBlend`, or finished pictures where the workload has none."""
     inputs = preprocess_requests(model, items, size, workload)
-    if (latents := model.encode(inputs, size, workload)) is not None:
+    if (latents := model.encode_batch(inputs, size, workload)) is not None:
         return [Latent(model, *pair) for pair in zip(inputs, latents, strict=True)]
     model.scheduler.report_once("note: in tiles, --temporal latent has no feature map and blends as pixel does")
-    pairs = zip(inputs, model.infer(inputs, size, workload), strict=True)
-    return [Prediction(model.postprocess(*pair)) for pair in pairs]
+    pairs = zip(inputs, model.infer_batch(inputs, size, workload), strict=True)
+    return [Prediction(model.postprocess_output(*pair)) for pair in pairs]
 
 
 def preprocess_requests(model: Upscaler, items: Sequence[Item], size: Size, workload: Workload) -> list[Any]:
-    return [item.values if isinstance(item, ModelInput) else model.preprocess(item, size, workload) for item in items]
+    return [
+        item.values if isinstance(item, ModelInput) else model.preprocess_request(item, size, workload)
+        for item in items
+    ]
 
 
 def decode_latent(latent: Latent, previous: Previous | None, size: Size) -> tuple[Prediction, Any]:
@@ -40,7 +43,7 @@ def decode_latent(latent: Latent, previous: Previous | None, size: Size) -> tupl
     model = latent.model
 
     def decode(workload: Workload) -> tuple[Prediction, Any]:
-        output, features = model.decode(latent.inputs, latent.values, previous, workload)
-        return Prediction(model.postprocess(latent.inputs, output)), features
+        output, features = model.decode_latent(latent.inputs, latent.values, previous, workload)
+        return Prediction(model.postprocess_output(latent.inputs, output)), features
 
     return model.scheduler.submit(decode, size).result()

@@ -46,7 +46,7 @@ class Preprocess(Stage):
             return lambda: frame
         model = self.detail.choose_model(frame)
         request = self.detail.make_request(frame, model)  # in this thread, since a tagger uses the device
-        return lambda: frame.with_side(ModelInput(model.preprocess(request, self.detail.size)))
+        return lambda: frame.with_side(ModelInput(model.preprocess_request(request, self.detail.size)))
 
 
 class Postprocess(Stage):
@@ -80,7 +80,7 @@ def pair_with_new_output(frames: Iterator[Frame]) -> Iterator[tuple[Frame, Model
 
 def postprocess(pair: tuple[Frame, ModelOutput | None]) -> tuple[Frame, ImageArray | None]:
     frame, output = pair
-    return frame, output.model.postprocess(output.inputs, output.values) if output else None
+    return frame, output.model.postprocess_output(output.inputs, output.values) if output else None
 
 
 def add_overlap(detail: Detail) -> list[Stage]:

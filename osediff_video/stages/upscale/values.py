@@ -12,14 +12,14 @@ from osediff_video.types import Frame
 
 @dataclass(frozen=True, eq=False)
 class ModelInput:
-    """Hold what `Upscaler.preprocess` has returned."""
+    """Hold what `Upscaler.preprocess_request` has returned."""
 
     values: Any
 
 
 @dataclass(frozen=True, eq=False)
 class Latent:
-    """Hold what `Upscaler.encode` has returned for some inputs."""
+    """Hold what `Upscaler.encode_batch` has returned for some inputs."""
 
     model: Upscaler
     inputs: Any
@@ -28,7 +28,7 @@ class Latent:
 
 @dataclass(frozen=True, eq=False)
 class ModelOutput:
-    """Hold what `Upscaler.infer` has returned for some inputs. Equal frames share one."""
+    """Hold what `Upscaler.infer_batch` has returned for some inputs. Equal frames share one."""
 
     model: Upscaler
     inputs: Any

@@ -105,7 +105,7 @@ def test_results_are_those_without_overlap(clip, tiny_bundle, tmp_path, monkeypa
 
 def test_the_model_runs_while_its_neighbours_are_prepared_and_finished(clip, monkeypatch):
     """Repeated frames lie between the second call and the third."""
-    done = {"preprocess": defaultdict(threading.Event), "postprocess": defaultdict(threading.Event)}
+    done = {"preprocess_request": defaultdict(threading.Event), "postprocess_output": defaultdict(threading.Event)}
     running = threading.Event()
     threads = defaultdict(list)
 
@@ -125,10 +125,10 @@ def test_the_model_runs_while_its_neighbours_are_prepared_and_finished(clip, mon
         threads["model"].append(threading.get_ident())
         if call == 1:
             running.set()
-            assert done["preprocess"][2].wait(PATIENCE_S) and done["postprocess"][0].wait(PATIENCE_S)
+            assert done["preprocess_request"][2].wait(PATIENCE_S) and done["postprocess_output"][0].wait(PATIENCE_S)
 
-    watch("preprocess", 2)
-    watch("postprocess", 0)
+    watch("preprocess_request", 2)
+    watch("postprocess_output", 0)
     run(clip, make_model(hook), temporal="off")
     assert [len(set(each)) for each in threads.values()] == [1, 1, 1]
 
@@ -145,7 +145,7 @@ def test_a_failure_of_the_model_is_passed_on_and_leaves_no_thread(long_clip, err
     assert not list_new_threads(before)
 
 
-@pytest.mark.parametrize("method", ["preprocess", "postprocess"])
+@pytest.mark.parametrize("method", ["preprocess_request", "postprocess_output"])
 def test_a_failure_beside_the_model_is_passed_on(clip, monkeypatch, method):
     def fail(*_):
         raise MemoryError
