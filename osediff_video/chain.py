@@ -70,7 +70,8 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
     model, options, source = scenes.usual.upscaler, plan.options, plan.source_format
     restore = build_restore(plan, scenes)
     needs_blend = not model.generative if model.has_detail else bool(restore and not restore.is_recurrent)
-    threads = count_flow_threads(*source.size) if model.device_type == "cuda" and not options.realtime else 1
+    runs_ahead = model.device_type == "cuda" and not options.realtime
+    threads = max(2, count_flow_threads(*source.size)) if runs_ahead else 1
     film = build_film_repairs(scenes, plan.info)
     later = [
         *film,  # plan the camera's path, and take flicker and dirt out of the source

@@ -6,25 +6,14 @@ caller does not read that again. It must not download an array, branch on its co
 """
 
 from collections.abc import Callable, Iterable
-from contextvars import ContextVar, copy_context
+from contextvars import copy_context
 from functools import partial
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 
-from image_core.arrays.nested import map_arrays
 from image_core.arrays.placement import Device, move
+from image_core.device.context import CHECKSUMS, CONSTANTS, GRAPHS
+from image_core.device.nested import map_arrays
 from image_core.step import Array
-
-if TYPE_CHECKING:
-    from image_core.device.graphs import Graphs
-
-GRAPHS: "ContextVar[Graphs | None]" = ContextVar("graphs", default=None)
-"""Those of the running video. Without them, steps run operation by operation."""
-
-CHECKSUMS = ContextVar[list[Array] | None]("checksums", default=None)
-"""Collects the sums of the networks' results, to be checked for NaN later. Without it, a check waits for the device."""
-
-CONSTANTS = ContextVar[list[Array] | None]("constants", default=None)
-"""Collects what a graph that is being captured reads besides its inputs."""
 
 
 def run_step[T](device: Device, step: Callable[..., T], *arguments: Any) -> T:

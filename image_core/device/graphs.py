@@ -13,10 +13,9 @@ from weakref import WeakKeyDictionary, WeakSet
 import torch
 from torch import Tensor
 
-from image_core.arrays.nested import flatten, map_arrays
-from image_core.arrays.placement import move
-from image_core.arrays.steps import CONSTANTS
-from image_core.device.transfer import copy_to_device
+from image_core.device.context import CONSTANTS
+from image_core.device.nested import flatten, map_arrays
+from image_core.device.transfer import copy_to_device, upload
 from image_core.step import Array
 
 MAX_GRAPHS = 4
@@ -63,7 +62,10 @@ class Graphs:
                     open_stream(self.device).synchronize()  # another stream may still be replaying it
                     del graphs[next(iter(graphs))]
                 return self.replay(graph, arrays)
-        return function(*map_arrays(lambda array: move(array, self.device), arguments))
+        return function(*map_arrays(self.place, arguments))
+
+    def place(self, array: Array) -> Tensor:
+        return array if isinstance(array, Tensor) else upload([array], self.device)[0]
 
     def is_repeated(self, name: Hashable, key: Hashable) -> bool:
         """Note a call without a graph, and return whether a recent one was like it."""
@@ -88,7 +90,7 @@ class Graphs:
     def try_capture(self, function: Callable[..., Any], arguments: Sequence[Any]) -> Graph | None:
         stream = open_stream(self.device)
         try:
-            return capture(function, map_arrays(lambda array: move(array, self.device).clone(), arguments), stream)
+            return capture(function, map_arrays(lambda array: self.place(array).clone(), arguments), stream)
         except RuntimeError:  # without the memory or the driver for it, only speed is lost
             self.can_capture = False
             torch.cuda.current_stream(self.device).wait_stream(stream)

@@ -7,7 +7,7 @@ from contextvars import copy_context
 import torch
 from torch import Tensor
 
-from image_core.arrays.steps import CHECKSUMS, GRAPHS
+from image_core.device.context import CHECKSUMS, GRAPHS
 from image_core.device.graphs import Graphs
 from image_core.device.transfer import are_finite, download
 

@@ -11,7 +11,7 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
-from image_core.arrays.steps import CHECKSUMS
+from image_core.device.context import CHECKSUMS
 from image_core.errors import NotFiniteError
 from image_core.images import check_finite
 

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.arrays.nested import flatten, map_arrays
 from image_core.arrays.placement import start_download
+from image_core.device.nested import flatten, map_arrays
 from image_core.errors import NotFiniteError
 from image_core.images import resize_bicubic, with_depth
 from image_core.step import Array

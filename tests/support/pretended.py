@@ -422,7 +422,7 @@ def install(kind: str) -> Pretended:
         "memory_allocated": lambda *_: 0, "max_memory_allocated": lambda *_: 0, "empty_cache": lambda: None,
         "synchronize": lambda *_: None, "get_device_name": lambda *_: "a pretended card",
         "get_device_capability": lambda *_: (9, 0), "current_device": lambda: 0,
-        "get_device_properties": lambda *_: Card, "memory_snapshot": list, "default_stream": lambda *_: MAIN,
+        "get_device_properties": lambda *_: Card, "memory_snapshot": lambda: [], "default_stream": lambda *_: MAIN,
         "set_device": lambda *_: None, "current_stream": current_stream, "stream": use_stream,
     }.items():  # fmt: skip
         replace(torch.cuda, name, value)

@@ -8,7 +8,7 @@ from image_core.device.free_memory import free_ram
 from image_core.images import ImageArray
 from osediff_video.prefetch import map_ahead
 from osediff_video.stage import Stage
-from osediff_video.stages.upscale.anchors import LONGEST_INTERVAL
+from osediff_video.stages.recurrent.stage import LONGEST_HOLD
 from osediff_video.stages.upscale.stage import Detail, mark_unchanged
 from osediff_video.stages.upscale.values import ModelInput, ModelOutput, attach_result
 from osediff_video.types import Frame
@@ -29,10 +29,10 @@ class Preprocess(Stage):
     """Attach a `ModelInput` to each frame that `detail` will compute, a batch ahead."""
 
     restarts = False
-    queued_frames = LONGEST_INTERVAL + 1  # up to the next frame that has work
 
     def __init__(self, detail: Detail) -> None:
         self.detail = detail
+        self.queued_frames = count_to_next_work(detail)
         self.uses_device = detail.prompts is not None
         self.frame_bytes = IMAGE_BYTES * detail.size[0] * detail.size[1]
 
@@ -54,10 +54,10 @@ class Postprocess(Stage):
 
     restarts = False
     uses_device = False
-    queued_frames = LONGEST_INTERVAL + 1
 
     def __init__(self, detail: Detail) -> None:
         self.detail = detail
+        self.queued_frames = count_to_next_work(detail)
         self.frame_bytes = -IMAGE_BYTES * detail.size[0] * detail.size[1]  # it frees the input
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
@@ -67,6 +67,11 @@ class Postprocess(Stage):
             for frame, image in results:
                 last = last if image is None else image
                 yield attach_result(frame, last) if last is not None and ModelOutput in frame.side else frame
+
+
+def count_to_next_work(detail: Detail) -> int:
+    """Return how many frames a queue must hold to reach past those that are skipped or repeated."""
+    return max(detail.interval, LONGEST_HOLD) + 1
 
 
 def pair_with_new_output(frames: Iterator[Frame]) -> Iterator[tuple[Frame, ModelOutput | None]]:
