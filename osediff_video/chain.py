@@ -86,7 +86,7 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
         build_per_scene(scenes, "stabilize", lambda _: Stabilize()),  # moves the result onto that path
         *plan.stages,  # the user's own
         plan.interpolation,  # raises the frame rate
-        build_per_scene(scenes, "grain", Grain),  # last, so that each new frame gets its own
+        build_per_scene(scenes, "grain", partial(Grain, threads=threads)),  # last: each new frame gets its own
     ]
     stages = [stage for stage in later if stage]
     is_recurrent, reuses = bool(restore and restore.is_recurrent), bool(restore and restore.reuses)
@@ -149,7 +149,7 @@ def build_detail(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts 
     if options.temporal == "latent":
         stages.append(LatentBlend(scenes, uses_flow=not is_filtered))
     if not is_filtered:
-        return [*stages, Carry(anchors.interval, size)] if anchors.interval > 1 else stages
+        return [*stages, Carry(anchors.interval, size, detail.is_asynchronous)] if anchors.interval > 1 else stages
     if options.realtime or not (plan.waits.key_frame or anchors.interval > 1):
         return [*stages, LiveFilter(scenes)]
     links = LinkFrames(source, size, uses_flow=options.flow != "dis")

@@ -7,11 +7,20 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
-from numpy.typing import NDArray
 
 from image_core.arrays.expression import Expression, read_plane
 from image_core.arrays.filters import blur, read_bicubic, resample_bicubic, stretch, stretch_mask
-from image_core.arrays.placement import gather, get_device, make_zeros, to_host
+from image_core.arrays.placement import (
+    Device,
+    gather,
+    get_device,
+    get_namespace,
+    get_rows,
+    make_zeros,
+    may_have_any,
+    move,
+)
+from image_core.arrays.steps import run_step
 from image_core.device.memory import Size
 from image_core.images import ImageArray, Region, Values, compute_luma, factor_between, peak, scale_region, with_depth
 from image_core.networks.local_strength.degradation import measure_degradation
@@ -57,26 +66,35 @@ class DetailWeights(NamedTuple):
 
 def make_guide(source: ImageArray, restored: ImageArray, noisiness: float = 0.0) -> ImageArray:
     """Return what the model is given, at the source's size: restored chroma and partly restored luma, in 16 bits."""
-    small = to_host(resample_bicubic(with_depth(restored, np.uint16), (len(source), source.shape[1])))
     share = SOURCE_LUMA * (1 - noisiness)  # a model takes coarse grain for texture
-    removed_luma = compute_luma(with_depth(source, np.uint16) - small)[..., None]
-    return round_to_16_bits(small + share * removed_luma)
+    return run_step(
+        get_device(restored), mix_luma, with_depth(source, np.uint16), with_depth(restored, np.uint16), share
+    )
+
+
+def mix_luma(source: ImageArray, restored: ImageArray, share: float) -> ImageArray:
+    small = resample_bicubic(restored, (len(source), source.shape[1]))
+    removed = (read_plane(get_rows(source)) - get_rows(small)).compute().reshape(small.shape)
+    guide = small + share * compute_luma(removed)[..., None]
+    return read_plane(get_rows(guide)).compute(16).reshape(small.shape)
 
 
 def weigh_detail(
-    source: ImageArray, size: Size, options: UpscaleOptions, is_multi_frame: bool, regions: Sequence[Region] = ()
+    source: ImageArray,
+    size: Size,
+    options: UpscaleOptions,
+    is_multi_frame: bool,
+    regions: Sequence[Region] = (),
+    device: Device = None,
 ) -> DetailWeights:
     """Return how much of the model a source needs for an output of `size`. regions: see `add_detail`."""
-    (height, width), controls = source.shape[:2], Controls(**given_controls(options))
-    text = np.zeros((height, width), np.float32)
-    for region in regions or [np.s_[:, :]]:
-        text[region] = expand_cells(find_text(source[region]), text[region].shape)
-    # in the whole frame, since a region may hold only a blinking eye
-    faces = expand_cells(find_spared_faces(source), text.shape)
+    controls = Controls(**given_controls(options))
+    # on a GPU, one graph for the whole frame takes less time than the operations of a region
+    text, spared = run_step(device, find_spared, source, () if device else regions)
     luma = compute_luma(source) * (255 / peak(source))
-    weight = options.base_strength * (1 - np.maximum(text, faces))
+    weight = options.base_strength * (1 - spared)
     if options.adaptive:
-        weight *= measure_degradation(luma)
+        weight *= move(measure_degradation(luma), device)
     once = blur(luma, 0.7, 0.7).compute()
     fine, coarse = np.abs(luma - once), np.abs(once - blur(once, 1.4, 1.4).compute())
     sharpness, damage = (fine.mean() + 1e-3) / (coarse.mean() + 1e-3), min(1, sum(controls) / DAMAGED)
@@ -88,9 +106,15 @@ def weigh_detail(
     return DetailWeights(weight, plain, float(sigma_px))
 
 
-def find_spared_faces(source: ImageArray) -> Values:
-    """Return how much of the model's detail each cell goes without: it would turn eyes into dark slits."""
-    return np.float32(1 - LEFT_ON_FACES) * np.maximum(find_faces(source), find_larger_faces(source))
+def find_spared(source: ImageArray, regions: Sequence[Region]) -> tuple[Values, Values]:
+    """Return where a source has small text, and how much of the model's detail each pixel goes without."""
+    xp = get_namespace(source)
+    text = make_zeros(source.shape[:2], "float32", get_device(source))
+    for region in regions or [np.s_[:, :]]:
+        text[region] = expand_cells(find_text(source[region]), text[region].shape)
+    # a model would turn eyes into dark slits; in the whole frame, since a region may hold only a blinking eye
+    faces = (1 - LEFT_ON_FACES) * xp.maximum(find_faces(source), find_larger_faces(source))
+    return text, xp.maximum(text, expand_cells(faces, text.shape))
 
 
 def expand_cells(cells: Values, shape: Sequence[int]) -> Values:
@@ -115,7 +139,7 @@ def add_detail(
         shape = target.shape[0], target.shape[1]
         weight = stretch(weights.weight[region], shape)
         sigmas = [weights.sigma_px * large / small for large, small in zip(shape, source[region].shape, strict=False)]
-        plain = stretch(weights.plain[region], shape) if weights.plain[region].any() else None
+        plain = stretch(weights.plain[region], shape) if may_have_any(weights.plain[region]) else None
         texture = 0 if weights.texture is None else read_bicubic(weights.texture[part], shape) * 257
         for channel in range(3):  # one by one: each worker holds these floats beside the model's buffers
             base = upsample_channel(start, channel, shape)
@@ -130,11 +154,6 @@ def add_detail(
 def upsample_channel(image: ImageArray, channel: int, size: Size) -> Expression:
     """Return one channel in 16-bit code values."""
     return read_bicubic(image[..., channel], size) * (65535 / peak(image))
-
-
-def round_to_16_bits(values: NDArray[Any]) -> NDArray[np.uint16]:
-    """Round and clip floats; overwrites them."""
-    return np.rint(values, out=values).clip(0, 65535, out=values).astype(np.uint16)
 
 
 def ramp(value: Any, ends: tuple[float, float]) -> Any:

@@ -24,6 +24,10 @@ def read_lumas(source: ImageArray, restored: ImageArray) -> tuple[Values, Values
     return own, resample_bicubic(luma, own.shape), luma
 
 
+def find_texture_of_images(source: ImageArray, restored: ImageArray, denoise: float) -> Values:
+    return find_texture(*read_lumas(source, restored), denoise)
+
+
 def find_texture(own: Values, small: Values, luma: Values, denoise: float) -> Values:
     """Return the texture to add to the restoration, from the results of `read_lumas`."""
     removed = (extract_faint(own - small, 1.2, REMOVED, 0.8) * SOURCE_GAIN).compute()

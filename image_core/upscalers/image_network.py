@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from image_core.arrays.color import fix_colors
 from image_core.arrays.filters import resample_bicubic
-from image_core.arrays.placement import Device, get_device, make_contiguous, make_zeros, move
+from image_core.arrays.placement import Device, copy_array, get_device, make_contiguous, make_zeros, move
 from image_core.device.memory import SMALLEST_TILE_PX, Workload
 from image_core.engines.interface import ImageNetwork
 from image_core.errors import numbering_from
@@ -84,7 +84,7 @@ def upscale_regions(upscaler: Upscaler, batch: Batch, network: ImageNetwork, req
     for region in request.regions:
         window = widen_region(region, size) if upscaler.is_on_gpu else region
         inner, outer = (scale_region(one, size, batch.size) for one in (region, window))
-        crop = Request(request.image[window].copy(), deep=request.deep)
+        crop = Request(copy_array(request.image[window]), deep=request.deep)
         made = upscale_whole(upscaler, Batch([crop], result[outer].shape[:2], batch.workload), network, crop)
         part = tuple(slice(a.start - b.start, a.stop - b.start) for a, b in zip(inner, outer, strict=True))
         result[inner] = move(made[part], device)

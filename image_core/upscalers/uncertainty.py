@@ -69,6 +69,7 @@ def measure_spread(upscaler: Upscaler, request: Request, draws: Draws, size: Siz
     upscaler = upscaler.for_factor(math.inf)
     if isinstance(upscaler, RestoredUpscaler):
         request = upscaler.make_model_request(upscaler.restore(request, size)[1], size)
+        request = replace(request, image=to_host(request.image))
     model = find_one_step(upscaler, "--uncertainty")
     start = upsample(request.image if request.start is None else to_host(request.start), size)
     request = replace(request, embedding=model.choose_embedding([request], [start]))

@@ -15,8 +15,12 @@ from image_core.images import ImageArray, get_white
 from osediff_video.opencv import merge_planes, resize
 from osediff_video.types import ColorTags, Frame, Planes
 from osediff_video.types.color import BT709, get_conversion
+from osediff_video.types.frame import Samples
 
 Floats = NDArray[np.float32]
+
+Reduced = Callable[[], Sequence[Floats]]
+"""Waits for Y, U and V of a reduced picture, which may come from a GPU."""
 
 CODING = ColorTags(BT709, BT709, BT709, full_range=True).coding(8)[:3, :3]
 """From RGB in 0 to 1, to luma in 0 to 255 and chroma around 0."""
@@ -27,7 +31,7 @@ def read_yuv(frame: Frame, size: tuple[int, int]) -> list[Floats]:
     return list(start_reading_yuv(frame, size)())
 
 
-def start_reading_yuv(frame: Frame, size: tuple[int, int]) -> Callable[[], Sequence[Floats]]:
+def start_reading_yuv(frame: Frame, size: tuple[int, int]) -> Reduced:
     """Begin `read_yuv`, and return a function that waits for the result in any thread."""
     if isinstance(frame.rounded, Planes):
         return start_download(run_step(frame.device, reduce_planes, frame.rounded, size))
@@ -52,14 +56,14 @@ def convert_to_yuv(image: ImageArray) -> list[Floats]:
     return [np.asarray(y, np.float32), resize_plane(u, half), resize_plane(v, half)]
 
 
-def add_changes(frame: Frame, changes: Sequence[Floats | Expression]) -> Frame:
-    """Add planes of any size, in the units of `read_yuv`, to luma and chroma. The result has 16 bits.
+def add_changes(frame: Frame, changes: Sequence[Floats]) -> Frame:
+    """Add planes of any size, in the units of `read_yuv`, to luma and chroma. The result has 16 bits."""
+    return replace(frame, pixels=run_step(frame.device, add_to_samples, frame.rounded, changes))
 
-    An expression must have the size of its plane.
-    """
-    is_step = not any(isinstance(change, Expression) for change in changes)
-    add = add_to_planes if isinstance(frame.rounded, Planes) else add_to_image
-    return replace(frame, pixels=run_step(frame.device if is_step else None, add, frame.rounded, changes))
+
+def add_to_samples(samples: Samples, changes: Sequence[Floats | Expression]) -> Samples:
+    """Do as `add_changes`. An expression must have the size of its plane."""
+    return add_to_planes(samples, changes) if isinstance(samples, Planes) else add_to_image(samples, changes)
 
 
 def add_to_planes(planes: Planes, changes: Sequence[Floats | Expression]) -> Planes:

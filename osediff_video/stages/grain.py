@@ -1,21 +1,25 @@
 """Add fine luma grain, which hides the waxy look of restored skin and foliage."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import lru_cache
 from statistics import NormalDist
 
 import cv2
 import numpy as np
 
-from image_core.arrays.expression import Expression, read_plane, sum_weighted
+from image_core.arrays.expression import read_plane, sum_weighted
 from image_core.arrays.filters import make_centred_filter, stretch
 from image_core.arrays.placement import Device, move
+from image_core.arrays.steps import run_step
 from image_core.upscalers.added_detail import ramp
 from osediff_video.options.video import VideoOptions
-from osediff_video.planes.yuv import Floats, add_changes, read_yuv
+from osediff_video.planes.yuv import Floats, Reduced, add_to_samples, read_yuv, start_reading_yuv
+from osediff_video.prefetch import parallel_map
 from osediff_video.stage import Stage
 from osediff_video.stages.live_action import LiveActionMeter
 from osediff_video.types import Frame
+from osediff_video.types.frame import Samples
 
 SIZE_PX, SIZE_PER_SCALE = 0.3, 0.1
 """The blur of the grain, in output pixels: 0.5 at x2 and 0.7 at x4."""
@@ -38,28 +42,50 @@ Below them lie a clear sky and painted fills, above them texture that needs no g
 
 
 class Grain(Stage):
-    """Add grain that is strongest in the midtones. Its pattern depends on the frame's number and timestamp alone."""
+    """Add grain that is strongest in the midtones. Its pattern depends on the frame's number and timestamp alone.
+
+    threads: with more than 1, they weigh it on the host while a GPU computes as many further frames.
+    """
 
     uses_device = False
+    is_asynchronous = True
 
-    def __init__(self, options: VideoOptions) -> None:
+    def __init__(self, options: VideoOptions, threads: int = 1) -> None:
         self.amount = None if options.grain == "auto" else options.grain
         self.context = LiveActionMeter.context if self.amount is None else 0
+        self.threads = threads
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         live_action = LiveActionMeter()
-        for frame in frames:
-            (height, width), source = frame.size, frame.source
-            luma, factor = read_yuv(source, source.size)[0].clip(0, 255), height / source.size[0]
-            weight = (1 - find_graphics(luma)) * np.sqrt(luma * (255 - luma)) / 127.5
+        for frame, luma, weight in parallel_map(map(self.start_reducing, frames), weigh_grain, self.threads):
+            factor = frame.size[0] / len(luma)
             if (amount := self.amount) is None:
                 amount = float(np.interp(factor, AUTO_FACTORS, AUTO_AMOUNTS)) * live_action.measure(luma)
-                weight *= smoothness(read_yuv(frame, source.size)[0])
             if amount:
                 draw = np.random.default_rng([frame.index, frame.pts % 2**63])
-                grain = pattern(draw, height, width, SIZE_PX + SIZE_PER_SCALE * factor, frame.device)
-                frame = add_changes(frame, [grain * stretch(amount * weight, frame.size)])
+                crops = draw_crops(draw, *frame.size, SIZE_PX + SIZE_PER_SCALE * factor, frame.device)
+                frame = replace(frame, pixels=run_step(frame.device, add_grain, frame.rounded, crops, amount * weight))
             yield frame
+
+    def start_reducing(self, frame: Frame) -> tuple[Frame, Reduced | None]:
+        """Begin to read the result at the source's size, if the amount is automatic."""
+        return frame, start_reading_yuv(frame, frame.source.size) if self.amount is None else None
+
+
+def weigh_grain(pair: tuple[Frame, Reduced | None]) -> tuple[Frame, Floats, Floats]:
+    """Return a frame with the luma of its source, and the weight of the grain at that size."""
+    frame, wait = pair
+    source = frame.source
+    luma = read_yuv(source, source.size)[0].clip(0, 255)
+    weight = (1 - find_graphics(luma)) * np.sqrt(luma * (255 - luma)) / 127.5
+    if wait:
+        weight *= smoothness(wait()[0])
+    return frame, luma, weight
+
+
+def add_grain(samples: Samples, crops: Sequence[Floats], weight: Floats) -> Samples:
+    grain = sum_weighted(crops, 2 * [0.5**0.5])
+    return add_to_samples(samples, [grain * stretch(weight, grain.shape)])
 
 
 def smoothness(luma: Floats) -> Floats:
@@ -83,13 +109,12 @@ def find_graphics(luma: Floats) -> Floats:
     return cv2.dilate(shares.astype(np.float32).take(labels), np.ones((WINDOW_PX + 2,) * 2, np.uint8))
 
 
-def pattern(draw: np.random.Generator, height: int, width: int, size_px: float, device: Device = None) -> Expression:
-    """Return blurred noise with a deviation of 1: the sum of two crops of a plate. One alone would seem to move."""
+def draw_crops(draw: np.random.Generator, height: int, width: int, size_px: float, device: Device) -> list[Floats]:
+    """Return two crops of a plate of blurred noise with a deviation of 1. One alone would seem to move."""
     plate = make_plate(height + PLATE_MARGIN_PX, width + PLATE_MARGIN_PX, size_px, device)
     half = PLATE_MARGIN_PX // 2
     corners = draw.integers(half - 8, size=(2, 2)) + np.array([[0], [half]])  # never the same, nor within the blur
-    crops = (plate[top : top + height, left : left + width] for top, left in corners.tolist())
-    return sum_weighted(crops, 2 * [0.5**0.5])
+    return [plate[top : top + height, left : left + width] for top, left in corners.tolist()]
 
 
 @lru_cache(2)

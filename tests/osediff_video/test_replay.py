@@ -55,7 +55,13 @@ def test_every_kind_of_job_is_replayed_with_the_same_bits(tmp_path, name):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["x4", "x2"])
+def test_no_wait_is_left_in_the_thread_of_jobs_that_skip_frames(tmp_path):
+    [counts] = measure(tmp_path, "count,best,x4 anchors")
+    assert [count["driver_waits"] for count in counts.values()] == [0, 0]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["x4", "x2", "best"])
 def test_a_shortage_in_any_module_gives_the_same_frames(tmp_path, name):
     [differences] = measure(tmp_path, f"short,{name},file")
     assert len(differences) > 10 and set(differences.values()) == {0}, differences
@@ -74,6 +80,7 @@ def test_a_real_gpu_replays_with_the_same_bits(tmp_path, monkeypatch, device, na
     from image_core.device.graphs import Graphs
 
     write_sources(tmp_path)
+    monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(VideoPlan, "segment_frames", SEGMENT_FRAMES)
     expected = run_case(tmp_path, name, load_case(name, device, "auto", replays=False))
     captured = []

@@ -128,14 +128,15 @@ class Event:
 
     def __init__(self, **_: Any) -> None:
         self.copies: list[Callable[[], Any]] = []
+        self.lock = threading.Lock()
 
     def record(self, _: Stream | None = None) -> None:
         self.copies = vars(CURRENT).pop("copies", [])
 
     def synchronize(self) -> None:
         count_wait()
-        while self.copies:
-            with HOST_CLOCK.paused():
+        with self.lock, HOST_CLOCK.paused():
+            while self.copies:
                 self.copies.pop(0)()
 
 

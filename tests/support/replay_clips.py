@@ -7,6 +7,7 @@ import cv2
 import numpy as np
 
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale
+from tests.support.community_models import compact, write_model
 
 HEIGHT, WIDTH = 36, 44
 """At x4, the output has to be padded for the generator."""
@@ -28,6 +29,7 @@ CASES = {
     "x4 anchors": ("lite", 4, DAMAGED, {"temporal": "pixel"}),
     "x3 adaptive": ("lite", 3, {"adaptive": True}, {}),
     "x2 single": ("lite-x2", 2, DAMAGED, {"fuse": False}),
+    "best": ("x4.safetensors", 4, {"prefilter": "lite-x2"}, {"detail_every": "auto", "grain": "auto"}),
     "x4 grey": ("lite", 4, {}, {}),
     "x4 rgb": ("lite", 4, DAMAGED | {"strength": 0.7}, {}),
 }
@@ -66,10 +68,12 @@ def write_sources(folder: Path) -> None:
         write_clip(folder / f"{name}.mkv", draw_frames(name))
     write_clip(folder / "x4 grey.mkv", draw_frames("scenes"), "gray")
     write_clip(folder / "x4 rgb.mkv", draw_frames("scenes"), "bgr0")
+    write_model(folder / "x4.safetensors", compact(4))
     (folder / "shots.toml").write_text(SHOTS)
 
 
 def load_case(name: str, device: str, precision: str = "fp32", replays: bool = True):
+    """Load a model that is bundled, or in the current folder."""
     model, scale, options, _ = CASES[name]
     loaded = load_upscaler(model, UpscaleOptions(scale, **options), device=device, precision=precision)
     loaded.planner.keeps_graphs = replays

@@ -4,7 +4,7 @@ Text is letters of up to 8 pixels, faces are upright and 6 to 16 pixels across. 
 """
 
 from collections.abc import Callable
-from functools import cache, partial
+from functools import cache, partial, reduce
 from itertools import pairwise
 from operator import add
 from pathlib import Path
@@ -15,7 +15,7 @@ from safetensors.numpy import load_file
 
 from image_core.arrays.expression import read_plane
 from image_core.arrays.filters import resample_bicubic, stretch_mask
-from image_core.arrays.placement import Device, get_device, get_namespace, get_rows, move, pad_edge, stack
+from image_core.arrays.placement import Device, get_device, get_namespace, get_rows, make_zeros, move, pad_edge, stack
 from image_core.images import ImageArray, Values, compute_luma, peak
 from image_core.kernel.array_layers import ArrayConv
 from image_core.kernel.binding import Binding
@@ -76,14 +76,15 @@ def find_larger_faces(image: ImageArray) -> Values:
     values = normalize(image)
     cells = [side // CELL_PX for side in values.shape[:2]]
     if min(cells) < 3:  # no room for such a face
-        return np.zeros(cells, np.float32)
+        return make_zeros(cells, "float32", get_device(values))
     scores = []
     for zoom in FACE_ZOOMS:
         height, width = (CELL_PX * round(zoom * count) for count in cells)
         reduced = resample_bicubic(values, (height, width)).clip(-1, 1)
         scores.append(stretch_mask(compute_log_odds(FACES, extract_face_features(reduced)), cells))
-    agreed = np.max([(one + other) / 2 for one, other in pairwise(scores)], 0)
-    return scale_scores(LARGER_FACES, combine_neighbours(agreed, np.maximum))
+    maximum = get_namespace(values).maximum
+    agreed = reduce(maximum, ((one + other) / 2 for one, other in pairwise(scores)))
+    return scale_scores(LARGER_FACES, combine_neighbours(agreed, maximum))
 
 
 def extract_features(luma: Values, *others: Values) -> Values:

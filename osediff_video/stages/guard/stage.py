@@ -1,6 +1,6 @@
 """Correct what a result lacks or adds, and the source's noise and compression cannot explain: the fidelity guard."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
@@ -11,7 +11,7 @@ from image_core.arrays.placement import start_download
 from osediff_video.images.edges import extend_colors
 from osediff_video.options.video import VideoOptions
 from osediff_video.planes.picture import Picture, convert_for_network
-from osediff_video.planes.yuv import Floats, add_changes, halve_size, read_yuv, start_reading_yuv
+from osediff_video.planes.yuv import Floats, Reduced, add_changes, halve_size, read_yuv, start_reading_yuv
 from osediff_video.prefetch import map_ahead, parallel_map
 from osediff_video.stage import Stage
 from osediff_video.stages.guard.residual import MEAN_FRAMES, FaintPoints, Residual
@@ -29,9 +29,6 @@ USUAL_COMPRESSION = 0.3
 
 Changes = list[Floats | None]
 """What to add to each plane, if anything."""
-
-Reduced = Callable[[], Sequence[Floats]]
-"""Waits for Y, U and V of a result, at the size of the comparison."""
 
 
 class Compared(NamedTuple):

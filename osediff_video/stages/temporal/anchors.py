@@ -25,6 +25,8 @@ MAX_IN_FRAME = 0.035
 class LinkedAnchors(Anchors):
     """Follow `LinkFrames`. With `auto`, a frame becomes an anchor if the anchors around it leave a patch uncovered."""
 
+    matches_pictures = False
+
     def mark_drawings(self, drawings: Sequence[Drawing]) -> list[Frame]:
         last = len(drawings) - 1
         if self.adapts and last > 1:

@@ -5,7 +5,8 @@ All is computed on YUV planes in 8-bit code values: detail = the model's result 
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from functools import cache
+from functools import cache, reduce
+from operator import add
 from typing import NamedTuple
 
 import cv2
@@ -13,16 +14,17 @@ import numpy as np
 
 from image_core.arrays.expression import Expression, read_plane
 from image_core.arrays.filters import blur, read_box_mean, stretch
+from image_core.arrays.steps import run_step
 from osediff_video.flow.estimate import count_flow_threads
 from osediff_video.flow.warp import resize_to_blocks, warp_blocks
 from osediff_video.planes.picture import Picture
-from osediff_video.planes.resampling import read_resampled
+from osediff_video.planes.resampling import Layout, read_resampled
 from osediff_video.planes.yuv import Floats, resize_plane
 from osediff_video.prefetch import parallel_map
 from osediff_video.stage import Stage
 from osediff_video.stages.upscale.anchors import Between
 from osediff_video.stages.upscale.coverage import weigh_regions
-from osediff_video.types import Frame, Planes
+from osediff_video.types import Frame, Plane, Planes
 
 NOISE, RESTORED_NOISE = 6.0, 1.0
 """Fine structure up to this contrast counts as detail, not as content: it holds the noise that the model removes."""
@@ -31,22 +33,42 @@ MOST_GAIN, WINDOW_PX, FAINT = 1.4, 7, 0.05
 """A cross-fade weakens detail in which the anchors differ, which would pulse. A local gain makes up for that."""
 
 
-class Anchor(NamedTuple):
-    """Hold Y, U and V of a computed frame. energy: of its luma's detail, at the source's size."""
+class Layers(NamedTuple):
+    """Hold a frame's picture before the model, and what brings it to the output.
 
-    result: Planes
-    detail: Sequence[Floats]
+    planes: Y, U and V with their places. codings: see `Picture.get_coding`. source_size: of its luma.
+    """
+
+    planes: list[tuple[Floats, Layout]]
+    targets: tuple[Layout, ...]
+    codings: list[tuple[float, float]]
+    source_size: tuple[int, ...]
+    is_restored: bool
+
+
+class ModelDetail(NamedTuple):
+    """Hold what a model has added to Y, U and V. energy: of that in luma, at the source's size."""
+
+    planes: Sequence[Floats]
     energy: Floats
 
 
+class Anchor(NamedTuple):
+    """Hold a computed frame."""
+
+    result: Planes
+    detail: ModelDetail
+
+
 class Carry(Stage):
-    """Follow `Detail`. interval: that of `Anchors`."""
+    """Follow `Detail`. interval: that of `Anchors`. is_on_device: the frames stay on a GPU."""
 
     restarts = uses_device = False
+    is_asynchronous = True
 
-    def __init__(self, interval: int, size: tuple[int, int]) -> None:
+    def __init__(self, interval: int, size: tuple[int, int], is_on_device: bool = False) -> None:
         self.context = self.lookahead = interval - 1
-        self.threads = count_flow_threads(size[0] // 2, size[1] // 2)
+        self.threads = 1 if is_on_device else count_flow_threads(size[0] // 2, size[1] // 2)
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         return parallel_map(self.pair_with_anchors(frames), lambda work: finish_frame(*work), self.threads)
@@ -71,18 +93,32 @@ def finish_frame(frame: Frame, anchors: Sequence[Anchor]) -> Frame:
     return replace(frame, pixels=planes.rgb if picture.is_rgb else planes).with_side(replace(between, matches=()))
 
 
+def describe_layers(picture: Picture) -> Layers:
+    codings = [picture.get_coding(index, 16) for index in range(3)]
+    is_restored = picture.doubled is not None
+    return Layers(picture.list_layers(), picture.grid.layouts, codings, picture.planes.y.shape, is_restored)
+
+
 def extract_detail(frame: Frame) -> Anchor:
     picture: Picture = frame.side[Picture]
-    result, details = picture.convert_result(frame), []
-    planes = result.y, result.u, result.v
-    for index, (plane, content) in enumerate(zip(planes, upsample_content(picture), strict=True)):
-        gain, offset = picture.get_coding(index, 16)
-        details.append(((read_plane(plane) - offset) * (1 / gain) - content).compute())
-    return Anchor(result, details, measure_energy(details[0], picture.planes.y.shape))
+    result = picture.convert_result(frame)
+    return Anchor(result, run_step(picture.device, subtract_content, result, describe_layers(picture)))
+
+
+def subtract_content(result: Planes, layers: Layers) -> ModelDetail:
+    parts = zip((result.y, result.u, result.v), upsample_content(layers), layers.codings, strict=True)
+    planes = [((read_plane(own) - offset) * (1 / gain) - content).compute() for own, content, (gain, offset) in parts]
+    return ModelDetail(planes, measure_energy(planes[0], layers.source_size))
 
 
 def carry_detail(picture: Picture, anchors: Sequence[Anchor], between: Between) -> Planes:
-    motions, planes = cross_fade(between), []
+    details = [anchor.detail for anchor in anchors]
+    y, u, v = run_step(picture.device, add_warped_detail, describe_layers(picture), details, cross_fade(between))
+    return replace(anchors[0].result, y=y, u=u, v=v)
+
+
+def add_warped_detail(layers: Layers, details: Sequence[ModelDetail], motions: list[list[Floats]]) -> list[Plane]:
+    """Return Y, U and V with the detail of some anchors. motions: from `cross_fade`."""
     blocks = cache(lambda shape: [resize_to_blocks(motion, shape) for motion in motions])
 
     def warp_and_sum(sources: Sequence[Floats]) -> Floats:
@@ -92,21 +128,22 @@ def carry_detail(picture: Picture, anchors: Sequence[Anchor], between: Between) 
             warp_blocks(source, motion, into=result)
         return result
 
-    for index, content in enumerate(upsample_content(picture, np.add.reduce([share for _, _, share in motions]))):
-        detail = read_plane(mixed := warp_and_sum([anchor.detail[index] for anchor in anchors]))
+    planes = []
+    for index, content in enumerate(upsample_content(layers, reduce(add, (share for _, _, share in motions)))):
+        detail = read_plane(mixed := warp_and_sum([one.planes[index] for one in details]))
         if index == 0:
-            wanted = warp_and_sum([anchor.energy for anchor in anchors])
+            wanted = warp_and_sum([one.energy for one in details])
             lost = (wanted + FAINT) / (measure_energy(mixed, wanted.shape) + FAINT)
             detail *= stretch(lost.clip(1 / MOST_GAIN, MOST_GAIN), detail.shape)
-        gain, offset = picture.get_coding(index, 16)
+        gain, offset = layers.codings[index]
         planes.append(((detail + content) * gain + offset).compute(16))
-    return replace(anchors[0].result, y=planes[0], u=planes[1], v=planes[2])
+    return planes
 
 
-def upsample_content(picture: Picture, share: Floats | None = None) -> Iterator[Expression]:
+def upsample_content(layers: Layers, share: Floats | None = None) -> Iterator[Expression]:
     """Yield Y, U and V on the output's grid, without their fine noise. share: how much of that is removed."""
-    limit, sigma_px = (NOISE, 1) if picture.doubled is None else (RESTORED_NOISE, 1.5)
-    for (plane, place), target in zip(picture.list_layers(), picture.grid.layouts, strict=True):
+    limit, sigma_px = (RESTORED_NOISE, 1.5) if layers.is_restored else (NOISE, 1)
+    for (plane, place), target in zip(layers.planes, layers.targets, strict=True):
         fine = (blur(plane, sigma_px, sigma_px) - plane).clip(-limit, limit)
         smooth = fine * (1 if share is None else stretch(share, plane.shape)) + plane
         yield read_resampled(smooth.compute(), place, target)

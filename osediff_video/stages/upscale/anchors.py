@@ -4,12 +4,13 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
 
-from image_core.arrays.placement import move_together, to_host
-from image_core.images import Region
+from image_core.arrays.placement import start_download, to_host
+from image_core.arrays.steps import run_step
+from image_core.images import Region, Values
 from osediff_video.flow.estimate import count_flow_threads
 from osediff_video.flow.matching import Match, Smoothed, match_frames, smooth_planes
 from osediff_video.planes.picture import Picture, get_planes, place_on_output
-from osediff_video.planes.yuv import resize_plane
+from osediff_video.planes.yuv import Reduced, resize_plane
 from osediff_video.prefetch import parallel_map
 from osediff_video.shots.overrides import SceneOverrides, choose_detail_every
 from osediff_video.stage import Format, Stage
@@ -36,6 +37,13 @@ class Between:
     regions: tuple[Region, ...] = ()
 
 
+@dataclass(frozen=True)
+class Downloading:
+    """Hold the download of a restored picture at the source's size."""
+
+    wait: Reduced
+
+
 class Anchors(Stage):
     """Attach `Between` to all frames but the first and last of a scene and every Nth.
 
@@ -47,6 +55,9 @@ class Anchors(Stage):
     """
 
     restarts = uses_device = False
+    is_asynchronous = True
+    matches_pictures = True
+    """False for a subclass that chooses its anchors without `divide`."""
 
     def __init__(
         self, scenes: SceneOverrides, source: Format, size: tuple[int, int], siting: tuple[float, float] | None
@@ -54,14 +65,17 @@ class Anchors(Stage):
         self.model, self.size, self.siting = scenes.usual.upscaler, size, siting
         every = choose_detail_every(scenes.usual.options, self.model)
         self.adapts, self.interval = every == "auto", LONGEST_INTERVAL if every == "auto" else every
-        self.is_asynchronous = self.interval == 1
         self.allows_regions = all(scene.upscaler.computes_regions for scene in (scenes.usual, *scenes.own))
         self.context = STATS_SPAN if scenes.smooths_color_stats else 0
         self.frame_bytes = MATCH_BYTES * source.height * source.width * (self.interval > 1)
         self.threads = count_flow_threads(self.interval * source.height, source.width) if self.interval > 1 else 1
+        if self.interval > 1 and self.model.find_array_device(size):
+            self.threads = max(2, self.threads)  # they wait for the GPU in place of its own thread
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         placed: Iterator[Frame] = map(self.place, frames)
+        if self.interval > 1 and self.matches_pictures:
+            placed = map(start_reducing, placed)
         groups = group_frames(smooth_color_stats(placed) if self.context else placed, self.interval)
         yield from chain.from_iterable(parallel_map(groups, self.mark_group, self.threads))
 
@@ -89,7 +103,7 @@ class Anchors(Stage):
 
     def mark_drawings(self, drawings: Sequence[Drawing]) -> list[Frame]:
         """Return the frames of all but the first of some drawings, of which the model gets the first and the last."""
-        return self.divide(drawings, [smooth_picture(drawing[0].side[Picture]) for drawing in drawings])
+        return self.divide(drawings, [smooth_frame(drawing[0]) for drawing in drawings])
 
     def divide(self, drawings: Sequence[Drawing], smoothed: Sequence[Smoothed]) -> list[Frame]:
         found, last = {}, len(drawings) - 1
@@ -110,7 +124,23 @@ def mark_anchor(drawing: Drawing) -> list[Frame]:
     return [*(one.with_side(Between(1)) for one in drawing[:-1]), drawing[-1]]
 
 
-def smooth_picture(picture: Picture) -> Smoothed:
-    y, u, v = move_together([resize_plane(plane, picture.planes.y.shape) for plane, _ in picture.list_layers()], None)
+def start_reducing(frame: Frame) -> Frame:
+    """Begin the download of a picture that is on a GPU."""
+    picture: Picture = frame.side[Picture]
+    return frame.with_side(Downloading(start_download(reduce_picture(picture)))) if picture.device else frame
+
+
+def reduce_picture(picture: Picture) -> list[Values]:
+    planes = [plane for plane, _ in picture.list_layers()]
+    return run_step(picture.device, resize_planes, planes, picture.planes.y.shape)
+
+
+def resize_planes(planes: Sequence[Values], size: tuple[int, ...]) -> list[Values]:
+    return [resize_plane(plane, size) for plane in planes]
+
+
+def smooth_frame(frame: Frame) -> Smoothed:
+    picture: Picture = frame.side[Picture]
+    y, u, v = frame.side[Downloading].wait() if Downloading in frame.side else reduce_picture(picture)
     # the model may see what the restoration has removed, such as rain
     return smooth_planes([(y + picture.read_source_luma()) / 2, u, v])

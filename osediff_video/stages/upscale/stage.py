@@ -54,7 +54,8 @@ class Detail(Stage):
         self.model, self.video = scenes.usual.upscaler, scenes.usual.options
         if self.video.temporal == "latent":
             self.frame_bytes = size[0] * size[1] * (FEATURE_BYTES if self.model.generative else LATENT_BYTES)
-        self.is_asynchronous = self.model.planner.replays and self.model.find_array_device(size) is not None
+        # a generative model takes so long that the host's work is better done in threads beside it
+        self.is_asynchronous = not self.model.generative and self.model.find_array_device(size) is not None
 
     def output(self, source: Format) -> Format:
         return replace(source, height=self.size[0], width=self.size[1])

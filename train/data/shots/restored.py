@@ -12,7 +12,6 @@ from image_core.models.identity import weights_digest
 from image_core.networks.compact.doubler import Doubled, Floats, FrameInput, Neighbour
 from image_core.options.controls import CALIBRATIONS, Controls, apply_calibration
 from image_core.options.upscale import UpscaleOptions
-from image_core.upscalers.added_detail import round_to_16_bits
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.compact import CompactUpscaler
 from image_core.upscalers.compact_images import double_bicubic
@@ -90,4 +89,5 @@ def to_rgb(shot: Yuv420) -> NDArray[np.uint8]:
 def to_deep_rgb(luma: Floats, chroma: Floats) -> NDArray[np.uint16]:
     """Convert the restoration's planes to 16 bits, as a job does: rounding to 8 would hide faint texture."""
     yuv = np.dstack([luma, *double_bicubic(chroma)])
-    return round_to_16_bits(scenes.to_rgb(yuv[None])[0] * np.float32(257))
+    values = scenes.to_rgb(yuv[None])[0] * np.float32(257)
+    return np.rint(values).clip(0, 65535).astype(np.uint16)
