@@ -123,6 +123,8 @@ class Prefetcher[T]:
         raise item.error or StopIteration
 
     def close(self) -> None:
+        if self.stopped.is_set():
+            return
         self.stopped.set()
         with suppress(queue.Empty):
             self.ready.get_nowait()  # wakes a thread that waits for room

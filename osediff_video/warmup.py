@@ -9,7 +9,8 @@ from fractions import Fraction
 
 import numpy as np
 
-from image_core.device.memory import is_out_of_memory
+from image_core.arrays.placement import get_device, to_host
+from image_core.device.memory import caused_by_gpu_shortage
 from image_core.errors import OseDiffError, StageError
 from image_core.images import ImageArray, with_depth
 from osediff_video.stage import Dropped, Format, Stage, compute_output_format
@@ -140,7 +141,7 @@ class Driver:
         except OseDiffError, MemoryError:
             raise
         except Exception as error:
-            if error is self.upstream_error or is_out_of_memory(error):
+            if error is self.upstream_error:
                 raise
             reason = " ".join(str(error).split())
             raise self.link.error(f"failed at frame {self.newest + 1} ({type(error).__name__}: {reason})") from error
@@ -209,6 +210,15 @@ class Driver:
 
 def filter_image(source: ImageArray, result: ImageArray, stages: Sequence[Stage]) -> ImageArray:
     """Pass the model's result for an image through stages, as a video of one frame. Raises StageError."""
+    try:
+        return run_on_image(source, result, stages)
+    except Exception as error:
+        if get_device(result) is None or not caused_by_gpu_shortage(error):
+            raise
+    return run_on_image(source, to_host(result), stages)
+
+
+def run_on_image(source: ImageArray, result: ImageArray, stages: Sequence[Stage]) -> ImageArray:
     frame, first = Frame(result, 0, 1, cut=True, original=source), Fraction(1)
     current = Format(*frame.size, 8 * result.itemsize, first, first)
     for stage in stages:

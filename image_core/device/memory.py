@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from image_core.device.free_memory import free_bytes
 from image_core.device.gate import Gate
 from image_core.device.workers import THREADS, WorkerLayout, layout_for
-from image_core.errors import OutOfMemoryError
+from image_core.errors import OutOfMemoryError, StageError
 from image_core.images import LATENT_PX
 from image_core.options.upscale import UpscaleOptions
 
@@ -242,6 +242,12 @@ def is_out_of_memory(error: BaseException) -> bool:
     if isinstance(error, MemoryError) or type(error).__name__ == "OutOfMemoryError":  # torch's, without its import
         return True
     return isinstance(error, RuntimeError) and any(words in str(error).lower() for words in SAYS_NO_MEMORY)
+
+
+def caused_by_gpu_shortage(error: BaseException) -> bool:
+    """Tell whether torch ran out of memory, also where a stage reports that as its own failure."""
+    cause = error.__cause__ if isinstance(error, StageError) else error
+    return isinstance(cause, RuntimeError) and is_out_of_memory(cause)
 
 
 def empty_cache(device: object) -> None:

@@ -7,7 +7,7 @@ from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from image_core.device.memory import is_out_of_memory
+from image_core.device.memory import caused_by_gpu_shortage
 from image_core.errors import NotFiniteError
 from image_core.upscalers.interface import Upscaler
 from osediff_video.media.yuv import depth_of, planar_format
@@ -145,7 +145,7 @@ class Pipeline:
                 yield from self.connect(frames, span, for_encoder, session)
                 return
             except Exception as error:
-                if not (isinstance(error, RuntimeError) and is_out_of_memory(error)):
+                if not caused_by_gpu_shortage(error):
                     # NaN may also have reached the host, and made a stage fail there
                     if defers and (isinstance(error, NotFiniteError) or session.has_overflowed()):
                         raise RetryError(has_overflowed=True) from None
@@ -175,7 +175,7 @@ class Pipeline:
         bit_depth = max(current.bit_depth, depth_of(self.plan.encoder.pix_fmt))
         if for_encoder and bit_depth == 8 and planar_format(self.plan.encoder.pix_fmt):
             bit_depth = 16
-        if not (self.is_resident and self.stages[-1].is_asynchronous):
+        if not self.is_asynchronous(self.stages[-1]):
             frames = enqueue(frames, count_frame_bytes(self.stages, source), self.stages[-1].queued_frames)
         encoder = self.plan.encoder.intermediate if for_encoder else None
         rounding = partial(round_frame, bit_depth=bit_depth, encoder=encoder, downloads=self.downloads, session=session)
@@ -193,7 +193,11 @@ class Pipeline:
         if self.upscaler.device_type == "mps":  # two threads on an Apple GPU end the process, in torch 2.14
             on_device = [place for place, one in enumerate(self.stages) if one.uses_device] or [0]
             return not on_device[0] < number <= on_device[-1]
-        return not (self.is_resident and stage.is_asynchronous and self.stages[number - 1].is_asynchronous)
+        return not (self.is_asynchronous(stage) and self.is_asynchronous(self.stages[number - 1]))
+
+    def is_asynchronous(self, stage: Stage) -> bool:
+        """Return whether a stage only queues work on a GPU. For live video, the model waits for each frame."""
+        return stage.is_asynchronous and self.is_resident and not self.pace
 
     def enqueue[T](
         self, items: Iterator[T], item_bytes: int, most: int, session: "GpuSession | None" = None

@@ -33,7 +33,8 @@ def check_replayed(results):
 @pytest.mark.integration
 def test_a_frame_is_replayed_in_few_operations_and_a_shortage_loses_none(tmp_path):
     """One process does it all, since starting one takes as long as a part."""
-    mistakes, replayed, counts, ladder = measure(tmp_path, "mistakes", EAGER, COUNT, "ladder")
+    parts = "mistakes", EAGER, COUNT, "ladder", "image", "owner"
+    mistakes, replayed, counts, ladder, image, owner = measure(tmp_path, *parts)
     assert mistakes["kept buffer"] == "right" and mistakes["baked number"] == "wrong"
     assert "during a capture" in mistakes["wait"] and "during a capture" in mistakes["upload"]
     assert "freed" in mistakes["stale buffer"]
@@ -46,6 +47,8 @@ def test_a_frame_is_replayed_in_few_operations_and_a_shortage_loses_none(tmp_pat
     for way, (is_complete, difference, remedies) in ladder.items():
         assert is_complete and difference < 0.1, way
         assert "without CUDA graphs" in remedies[0] and "frames in main memory" in remedies[-1], way
+    assert image <= 1
+    assert owner == "ndarray"
 
 
 @pytest.mark.slow

@@ -19,11 +19,13 @@ import numpy as np  # noqa: E402
 import torch  # noqa: E402
 
 from image_core.arrays import on_torch  # noqa: E402
+from image_core.arrays.placement import to_host  # noqa: E402
 from image_core.arrays.steps import keep_alive  # noqa: E402
 from image_core.device.graphs import Graphs  # noqa: E402
 from image_core.generator import Generator  # noqa: E402
 from image_core.networks.compact.network import CompactNetwork  # noqa: E402
-from osediff_video import upscale_frames  # noqa: E402
+from osediff_video import upscale_frames, upscale_image  # noqa: E402
+from osediff_video.planes import yuv  # noqa: E402
 from osediff_video.planning.plan import VideoPlan  # noqa: E402
 from tests.support.pretended_counts import count_frames  # noqa: E402
 from tests.support.replay_clips import SEGMENT_FRAMES, draw_frames, load_case, run_case, write_sources  # noqa: E402
@@ -86,6 +88,29 @@ def catch_mistakes() -> dict[str, object]:
         except AssertionError as error:
             results[name] = str(error)
     return results
+
+
+def find_owner() -> str:
+    """Return the type of what owns the memory of a downloaded array: a tensor would keep it pinned."""
+    owner = to_host(torch.ones(4, device="cuda"))
+    while getattr(owner, "base", None) is not None:
+        owner = owner.base
+    return type(owner).__name__
+
+
+def run_short_image() -> int:
+    """Return the largest difference in an image whose guard runs out of memory."""
+    model = load_case("x4", "cuda")
+    run = partial(upscale_image, draw_frames("short")[0])
+    expected = run(model=model).astype(int)
+    with patch("osediff_video.planes.yuv.resize_plane", side_effect=fail_on_device):
+        return int(np.abs(run(model=model) - expected).max())
+
+
+def fail_on_device(plane, size, resize=yuv.resize_plane):
+    if isinstance(plane, torch.Tensor):
+        raise torch.OutOfMemoryError("CUDA out of memory")
+    return resize(plane, size)
 
 
 def count(*names: str) -> dict[str, object]:
@@ -204,6 +229,8 @@ PARTS = {
     "eager": compare_with_eager,
     "mistakes": catch_mistakes,
     "count": count,
+    "owner": find_owner,
+    "image": run_short_image,
     "short": run_short,
     "ladder": run_ladder,
     "overflow": run_overflow,
