@@ -21,7 +21,7 @@ def run_step[T](device: Device, step: Callable[..., T], *arguments: Any) -> T:
     if device is None:
         return step(*arguments)
     graphs = GRAPHS.get()
-    if graphs is None:
+    if graphs is None or not graphs.runs_on(device):
         return step(*map_arrays(partial(move, device=device), arguments))
     from image_core.device.transfer import check_sums
 

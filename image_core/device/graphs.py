@@ -47,6 +47,10 @@ class Graphs:
         self.called_once = defaultdict[Hashable, deque[Hashable]](lambda: deque(maxlen=MAX_GRAPHS))
         _CACHES.add(self)
 
+    def runs_on(self, device: torch.device | str) -> bool:
+        other = torch.device(device)
+        return other.type == "cuda" and (other.index or 0) == (self.device.index or 0)
+
     def call(self, name: Hashable, function: Callable[..., Any], arguments: Sequence[Any]) -> Any:
         """Return the result of a function, in tensors of its own. name: stands for the function in later calls."""
         arrays: list[Array] = []

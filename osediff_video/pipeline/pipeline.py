@@ -2,20 +2,18 @@
 
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import ExitStack, closing
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from image_core.device.memory import caused_by_gpu_shortage
-from image_core.errors import NotFiniteError
 from image_core.upscalers.interface import Upscaler
 from osediff_video.media.yuv import depth_of, planar_format
 from osediff_video.pipeline.analysis import Analysis
 from osediff_video.pipeline.finishing import finish_frame, round_frame
-from osediff_video.pipeline.recovery import RetryError, Rewindable, relieve_gpu
+from osediff_video.pipeline.recovery import CudaChain
 from osediff_video.planning.plan import VideoPlan
-from osediff_video.prefetch import QUEUE_BYTES, Prefetcher, is_in_step, prefetch
+from osediff_video.prefetch import QUEUE_BYTES, prefetch
 from osediff_video.sources.bookmarks import Bookmarks
 from osediff_video.sources.loop import close_loop, is_looping
 from osediff_video.stage import Format, Stage, compute_output_format
@@ -102,57 +100,20 @@ class Pipeline:
             loops = plan.options.interpolates and is_looping(plan.source, plan.options)
             count = span.end + self.lookahead_frames - first
             needed = islice(close_loop(marked, plan.source) if loops else marked, count)
-            if self.upscaler.device_type != "cuda":
-                results = self.connect(needed, span, for_encoder)
-            elif self.rewinds:
-                results = self.run_rewinding(needed, span, for_encoder)
-            else:
-                results = self.run_on_cuda(needed, span, for_encoder)
-            for frame in stack.enter_context(closing(results)):
+            for frame in stack.enter_context(closing(self.run_stages(needed, span, for_encoder))):
                 yield frame.index // plan.segment_frames, frame
 
-    def run_rewinding(self, frames: Iterator[Frame], span: Span, for_encoder: bool) -> Generator[Frame]:
-        """Do as `run_on_cuda`, and after a failure start all stages again at the last result."""
-        pipeline = self
-        last: Frame | None = None
-        with ExitStack() as stack:
-            # closing the failed stages would cancel a source that their thread reads
-            source = Rewindable(frames if is_in_step() else stack.enter_context(closing(Prefetcher(frames, 1))))
-            while True:
-                done = last
-                rest = replace(span, start=done.index) if done else span
-                try:
-                    with closing(pipeline.run_on_cuda(source.read(), rest, for_encoder)) as results:
-                        for frame in results:
-                            if done is None or (frame.index, frame.pts) > (done.index, done.pts):
-                                last = frame
-                                source.forget_before(frame.index - self.context_frames)
-                                yield frame
-                    return
-                except RetryError as retry:
-                    pipeline = replace(pipeline, defers_checks=pipeline.defers_checks and not retry.has_overflowed)
-
-    def run_on_cuda(self, frames: Iterator[Frame], span: Span, for_encoder: bool) -> Generator[Frame]:
-        """Do as `connect`, with graphs and deferred checks. Raises RetryError once it has made room, if need be."""
-        from image_core.device.session import GpuSession
-
+    def run_stages(self, frames: Iterator[Frame], span: Span, for_encoder: bool) -> Generator[Frame]:
         model = self.upscaler
-        # a large model gains nothing, and live video has to know how long a frame takes
-        defers = self.defers_checks and self.is_resident and not (model.generative or self.pace)
-        replays = model.planner.has_room_for_graphs(self.plan.upscaled_size)
-        with closing(GpuSession(model.planner.device, replays, defers)) as session:
-            try:
-                yield from self.connect(frames, span, for_encoder, session)
-                return
-            except Exception as error:
-                if not caused_by_gpu_shortage(error):
-                    # NaN may also have reached the host, and made a stage fail there
-                    if defers and (isinstance(error, NotFiniteError) or session.has_overflowed()):
-                        raise RetryError(has_overflowed=True) from None
-                    raise
+        connect = partial(self.connect, for_encoder=for_encoder)
+        if model.device_type != "cuda":
+            return connect(frames, span)
+        # a large model gains nothing, live video has to know how long a frame takes, and a user's stage may run a model
+        waits = model.generative or self.pace or self.plan.stages
         others = [stage.model for stage in self.stages if isinstance(stage, Restore | Prefilter)]
-        relieve_gpu(model, others, self.plan.upscaled_size)
-        raise RetryError(has_overflowed=False)
+        defers_checks = self.defers_checks and self.is_resident and not waits
+        chain = CudaChain(connect, model, others, self.plan.upscaled_size, defers_checks)
+        return chain.run_rewinding(frames, span, self.context_frames) if self.rewinds else chain.run(frames, span)
 
     def connect(
         self, frames: Iterator[Frame], span: Span, for_encoder: bool, session: "GpuSession | None" = None
