@@ -125,7 +125,8 @@ def test_every_bundled_model_has_the_stages_and_the_frames_of_the_cpu(kind, fold
     results = measured(kind, "bundled", folder)
     chains = [value for name, value in results.items() if name.startswith("stages")]
     assert len(chains) == len([*EMBEDDED.iterdir(), "best"])
-    assert all(on_cpu == on_gpu for on_cpu, on_gpu in chains), results
+    for on_cpu, on_gpu in chains:  # where frames stay on the host, `Detail` hands a part of its work to two stages
+        assert on_cpu == [name for name in on_gpu if kind == "cuda" or name not in ("Preprocess", "Postprocess")]
     check(results, "video")
     assert all(value[0] <= 1 for name, value in results.items() if name.startswith("half")), results
     for name, downloads in results.items():  # once from each network; on CUDA frames stay there instead
