@@ -9,6 +9,7 @@ from torch import Tensor
 from image_core.arrays.placement import get_device, move_together
 from image_core.arrays.steps import keep_alive, run_step
 from image_core.device.transfer import check_sums, upload
+from image_core.images import check_finite
 from image_core.networks.compact import step
 from image_core.networks.compact.doubler import Doubled, Floats, FrameInput, in_tiles
 from image_core.networks.compact.network import CompactNetwork
@@ -38,9 +39,10 @@ class TorchDoubler:
         planes = frame.luma, frame.chroma, *(frame.previous or NO_NEIGHBOUR), *(frame.following or NO_NEIGHBOUR)
         doubled = run_step(weight.device, double_planes, self, weight.dtype, frame.temporal_bias, tile_px, planes)
         if get_device(frame.luma) is not None:
+            check_sums([plane.sum() for plane in doubled])
             return doubled
         luma, chroma = move_together(doubled, None)
-        return luma, chroma
+        return check_finite(luma), check_finite(chroma)
 
 
 def double_planes(
@@ -62,7 +64,6 @@ def double_planes(
         following, after = warp(*batches[5:])
         chromas = (before, after) if shape.restoration else None
         luma, chroma = step.double(convolve, batches[0], batches[1], previous, following, temporal_bias, chromas)
-        check_sums([(luma.sum() + chroma.sum())[None]])
     # ordinary tensors, which later steps may change in place
     return luma[0, 0].clone(), chroma[0].clone(memory_format=torch.contiguous_format)
 
