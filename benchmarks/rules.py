@@ -64,12 +64,12 @@ RULES = {
         "tests/image_core/upscalers/test_cascade_share.py::test_a_video_gets_more_of_the_generator_the_softer_it_is",
     ),
     "texture": Rule(
-        ["image_core.upscalers.chained.find_texture"],
+        ["image_core.upscalers.faint_texture.find_texture"],
         lambda _own, _small, luma, _denoise: np.zeros_like(luma),
         "tests/image_core/upscalers/test_faint_texture.py::test_a_chain_puts_it_where_the_source_had_it",
     ),
     "text-and-faces": Rule(
-        ["image_core.upscalers.one_step.find_fragile_detail"],
+        ["image_core.upscalers.finishing.find_fragile_detail"],
         lambda _image: np.zeros((1, 1), np.float32),
         "tests/image_core/networks/test_small_print.py::test_what_is_hardly_enlarged_gets_all_of_it",
     ),

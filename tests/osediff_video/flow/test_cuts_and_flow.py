@@ -105,9 +105,9 @@ class Counting(PlainResize):
         super().__init__(scale)
         self.seen = 0
 
-    def predict(self, images, *rest):
-        self.seen += len(images)
-        return super().predict(images, *rest)
+    def forward(self, batch):
+        self.seen += len(batch.requests)
+        return super().forward(batch)
 
 
 @pytest.mark.integration

@@ -35,9 +35,9 @@ from osediff_video.options.encoding import Encoding
 from tests.support.jobs import upscale_video
 
 class Slow(PlainResize):
-    def predict(self, images, *rest):
+    def forward(self, batch):
         time.sleep(0.01)
-        return super().predict(images, *rest)
+        return super().forward(batch)
 
 for line in sys.stdin:
     source, target, kill_after_s = line.rstrip().split("|")

@@ -214,9 +214,9 @@ def test_slow_work_after_the_decoder_is_not_taken_for_a_dead_decoder(tmp_path, m
     pauses = [0.5, 0.5]  # longer than the interval, after which whoever waits looks at the decoder
 
     class Slow(PlainResize):
-        def predict(self, images, *rest):
+        def forward(self, batch):
             time.sleep(pauses.pop() if pauses else 0)
-            return super().predict(images, *rest)
+            return super().forward(batch)
 
     monkeypatch.setattr(analysis, "DECODER_PATIENCE_S", 0.3)
     source = write_video(tmp_path / "in.mp4", STEADY[:14])
