@@ -67,7 +67,7 @@ class Holes:
         if not self.path.is_file():
             return bytes(standard_input().past[start : start + count]) if self.path == PIPE else b""
         with open_input(self.path) as file:
-            file.seek(start)
+            file.seek(min(start, self.path.stat().st_size))  # a damaged header may name more than the disk can seek
             return file.read(count)
 
     def see_video(self, packet: Packet, leap_s: float) -> None:

@@ -66,3 +66,10 @@ def test_reading_loses_no_frame(intact, tmp_path):
 @pytest.mark.slow
 def test_a_job_loses_no_frame(intact, tmp_path):
     compare_with_ffmpeg(intact, tmp_path, range(300), count_saved)
+
+
+def test_a_header_that_states_petabytes_loses_no_frame(tmp_path):
+    path = write_intact(tmp_path / "in.mkv")
+    before, segment, after = path.read_bytes().partition(b"\x18\x53\x80\x67\x01")
+    path.write_bytes(before + segment + b"\x08" + after[1:])
+    assert count_read(path) == FRAMES
