@@ -22,12 +22,12 @@ def in_float32(*modules: Any) -> Iterator[None]:
 
 
 def with_more_precision[T](
-    networks: Sequence[tuple[str, object]], work: Callable[[], T], report: Callable[[str], None] = lambda _: None
+    list_networks: Callable[[], Sequence[tuple[str, object]]], work: Callable[[], T], report: Callable[[str], None]
 ) -> T:
     """Do `work`; when its result is not a number, again with the first network in float32, then with the next too.
 
-    Only for this call, so that no result depends on what came before it. networks: with the name that reports have for
-    each; what is no module computes as it is. report: called with a sentence for each step.
+    Only for this call, so that no result depends on what came before it. report: called with a sentence for each step.
+    list_networks: gives each with the name that reports have for it; what is no module computes as it is.
     Raises NotFiniteError when nothing helps.
     """
     try:
@@ -35,7 +35,7 @@ def with_more_precision[T](
     except NotFiniteError as error:
         failure = error
     parts: list[object] = []
-    for name, part in networks:
+    for name, part in list_networks():
         if not hasattr(part, "parameters") or not any(p.element_size() == 2 for p in part.parameters()):
             continue
         parts.append(part)

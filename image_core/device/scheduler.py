@@ -36,14 +36,15 @@ class Pending[T]:
 class Scheduler:
     """Schedule the calls of one model under one set of options. All state is in the planner and the workers.
 
-    A call is a function of the workload; size is that of its output. networks: see `with_more_precision`.
+    A call is a function of the workload; size is that of its output.
+    list_networks: see `with_more_precision`. It may load one, which must not happen outside a call's retries.
     """
 
     planner: Planner
     workers: Workers
     options: UpscaleOptions
     report: Callable[[str], None]
-    networks: Sequence[tuple[str, object]]
+    list_networks: Callable[[], Sequence[tuple[str, object]]]
 
     def for_stills(self) -> Scheduler:
         return replace(self, planner=self.planner.for_stills())
@@ -87,7 +88,7 @@ class Scheduler:
 
         self.workers.set_threads()
         with self.planner.gate.alone(), without_tf32(self.planner.device):
-            return with_more_precision(self.networks, within_memory, self.report_once)
+            return with_more_precision(self.list_networks, within_memory, self.report_once)
 
     def submit[T](self, call: Callable[[Workload], T], size: Size) -> Pending[T]:
         """Queue a call for the workers; blocks while their queue is full."""

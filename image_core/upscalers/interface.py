@@ -212,7 +212,7 @@ class Upscaler(Traits):
 
     @property
     def scheduler(self) -> Scheduler:
-        return Scheduler(self.planner, self.workers, self.options, self.report, self.networks)
+        return Scheduler(self.planner, self.workers, self.options, self.report, lambda: self.networks)
 
     @property
     def networks(self) -> Networks:

@@ -22,7 +22,7 @@ def create_scheduler(device):
     planner = Planner(device, 1)
     planner.most_bytes = planner._room_bytes = 1 << 20
     planner.fix(SIZE, Workload(1, None))
-    return Scheduler(planner, Workers(planner.device_type), UpscaleOptions(), print, ())
+    return Scheduler(planner, Workers(planner.device_type), UpscaleOptions(), print, tuple)
 
 
 @pytest.fixture
