@@ -121,6 +121,10 @@ def check_finite(values: Values, index: int = 0) -> Values:
     return values
 
 
+def are_finite(arrays: Sequence[NDArray[Any]]) -> bool:
+    return all(np.isfinite(array).all() for array in arrays)
+
+
 def scale_region(region: Region, old: Sequence[int], new: Sequence[int]) -> Region:
     """Return a region of a plane on one of another size."""
     sides = zip(region, old, new, strict=True)

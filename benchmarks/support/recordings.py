@@ -150,7 +150,7 @@ class ReplayThroughVae(Replay):
         self.features: dict[int, Any] = {}
 
     def generate(self, step: Step) -> Sequence[Values]:
-        return [self.decode_latent(features, step, None)[0] for features in self.predict_latents(step)]
+        return [self.decode_latent(step, features, None)[0] for features in self.predict_latents(step)]
 
     def predict_latents(self, step: Step) -> Sequence[Any]:
         indices = self.find_frames(step)
@@ -159,8 +159,8 @@ class ReplayThroughVae(Replay):
             [self.features[index]] = self.round_trip.network.predict_latents(recorded)
         return [self.features[index] for index in indices]
 
-    def decode_latent(self, latent: Any, step: Step, previous: Previous | None) -> tuple[Values, Any]:
-        return self.round_trip.network.decode_latent(latent, step, previous)
+    def decode_latent(self, step: Step, latent: Any, previous: Previous | None) -> tuple[Values, Any]:
+        return self.round_trip.network.decode_latent(step, latent, previous)
 
 
 def run_chain(recording: Recording, network: Replay, **video: Any) -> Frames:

@@ -9,7 +9,8 @@ from torch import Tensor
 
 from image_core.device.context import CHECKSUMS, GRAPHS
 from image_core.device.graphs import Graphs
-from image_core.device.transfer import are_finite, download
+from image_core.device.transfer import download
+from image_core.images import are_finite
 
 
 class GpuSession:

@@ -121,7 +121,3 @@ def check_sums(checksums: Sequence[Tensor]) -> None:
     for sums in download(checksums):
         if not (is_finite := np.isfinite(sums)).all():
             raise NotFiniteError(int(is_finite.argmin()))
-
-
-def are_finite(checksums: Sequence[NDArray[Any]]) -> bool:
-    return all(np.isfinite(sums).all() for sums in checksums)

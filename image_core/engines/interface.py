@@ -122,7 +122,7 @@ class StepNetwork(Protocol):
     def predict_latents(self, step: Step) -> Sequence[Any] | None:
         """Compute each image up to the latent blend, and leave it on the device; None if the workload has no blend."""
 
-    def decode_latent(self, latent: Any, step: Step, previous: Previous | None) -> tuple[Values, Any]:
+    def decode_latent(self, step: Step, latent: Any, previous: Previous | None) -> tuple[Values, Any]:
         """Blend one of those with the previous frame and decode it. Also returns the next `Previous.features`."""
 
 

@@ -43,7 +43,7 @@ class StepRunner(ABC):
             latents = self.predict_clean(self.upload(step.starts), step)
             return [latent[None] for latent in latents]
 
-    def decode_latent(self, latent: Array, step: Step, previous: Previous | None) -> tuple[Values, Any]:
+    def decode_latent(self, step: Step, latent: Array, previous: Previous | None) -> tuple[Values, Any]:
         with self.disable_gradients():
             image = self.upload(step.starts)
             if previous is not None:

@@ -192,9 +192,9 @@ class StableDiffusionGenerator(TorchGenerator):
         return found
 
     @torch.inference_mode()
-    def decode_latent(self, latent: Tensor, step: Step, previous: Previous | None) -> tuple[Values, Tensor]:
+    def decode_latent(self, step: Step, latent: Tensor, previous: Previous | None) -> tuple[Values, Tensor]:
         if not self.blends_features:
-            return super().decode_latent(latent, step, previous)
+            return super().decode_latent(step, latent, previous)
         if previous is not None and previous.features is not None:
             latent = mix_features(latent, previous, self.device)
         autoencoder = self.split_autoencoder(step, latent)

@@ -1,6 +1,6 @@
 """Run a one-step `Generator` with torch, in tiles where memory is short."""
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from functools import partial
@@ -31,28 +31,28 @@ class TorchGenerator(StepRunner):
         self.networks = ("autoencoder", generator.autoencoder), ("UNet", generator.unet)
 
     def generate(self, step: Step) -> Sequence[Values]:
-        return self.run_as_step(StepRunner.generate, step=step)
+        return self.run_as_step(StepRunner.generate, step)
 
     def predict_latents(self, step: Step) -> Sequence[Tensor] | None:
-        return self.run_as_step(StepRunner.predict_latents, step=step)
+        return self.run_as_step(StepRunner.predict_latents, step)
 
-    def decode_latent(self, latent: Tensor, step: Step, previous: Previous | None) -> tuple[Values, Any]:
-        return self.run_as_step(StepRunner.decode_latent, latent=latent, step=step, previous=previous)
+    def decode_latent(self, step: Step, latent: Tensor, previous: Previous | None) -> tuple[Values, Any]:
+        return self.run_as_step(StepRunner.decode_latent, step, latent, previous)
 
-    def run_as_step[T](self, method: Callable[..., T], step: Step, **others: Any) -> T:
+    def run_as_step[T](self, method: Callable[..., T], step: Step, *others: Any) -> T:
         """Call a method, as one step if its images are whole and on the device."""
         device = get_device(step.starts[0])
         if not self.replays or device is None or step.workload.tile_px:
-            return method(self, step=step, **others)
+            return method(self, step, *others)
         silent = replace(step, progress=ignore, report=ignore)
         precisions = [dtype_of(network) for _, network in self.networks]
-        result = run_step(device, self.call_method, method, precisions, silent, tuple(others.items()))
+        result = run_step(device, self.call_method, method, precisions, silent, *others)
         step.progress(1.0)
         return result
 
-    def call_method[T](self, method: Callable[..., T], _: object, step: Step, others: Iterable[tuple[str, Any]]) -> T:
+    def call_method[T](self, method: Callable[..., T], _: object, step: Step, *others: Any) -> T:
         keep_alive(chain(self.generator.parameters(), self.generator.buffers()))
-        return method(self, step=step, **dict(others))
+        return method(self, step, *others)
 
     def disable_gradients(self) -> AbstractContextManager[Any]:
         return torch.inference_mode()

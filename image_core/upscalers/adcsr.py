@@ -121,9 +121,8 @@ class AdcSRUpscaler(Upscaler):
     def forward(self, batch: Batch) -> list[Prediction]:
         def upscale(request: Request) -> ImageArray:
             inputs = self.preprocess_request(request, batch.size, batch.workload)
-            return self.postprocess_output(
-                inputs, self.compute_tiles(inputs, batch.workload)
-            )  # each is freed when stitched
+            tiles = self.compute_tiles(inputs, batch.workload)  # each is freed when stitched
+            return self.postprocess_output(inputs, tiles)
 
         return predict_each(batch, upscale)
 

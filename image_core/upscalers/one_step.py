@@ -150,7 +150,7 @@ class OneStepUpscaler(Upscaler):
         self, inputs: Inputs, latent: Any, previous: Previous | None, workload: Workload
     ) -> tuple[Values, Any]:
         step = Step([inputs.padded], self.options, workload, is_serial=True, report=self.scheduler.report_once)
-        return self.network.decode_latent(latent, step, previous)
+        return self.network.decode_latent(step, latent, previous)
 
     def postprocess_output(self, inputs: Inputs, output: Values) -> ImageArray:
         arguments = output, inputs.reference, self.color_fix, self.options.keep_tones, inputs.request.white

@@ -10,6 +10,7 @@ from image_core.arrays.expression import mix, read_plane
 from image_core.arrays.filters import make_nearest_filter
 from image_core.arrays.placement import get_device, split_channels
 from image_core.arrays.steps import run_step
+from image_core.images import with_depth
 from image_core.upscalers.arrays import read_luma
 from osediff_video.opencv import merge_planes, resize
 from osediff_video.types import ImageArray
@@ -26,10 +27,12 @@ MARGIN = np.ones((5, 5), np.uint8)
 def keep_grey(source: ImageArray, result: ImageArray) -> ImageArray:
     """Return the result with the source's chroma in its grey parts if the source is black and white, else unchanged.
 
-    source: (h, w, 3) RGB. result: (H, W, 3) RGB of the same dtype.
+    source: (h, w, 3) RGB. result: (H, W, 3) RGB.
     """
-    if colored(source[::3, ::3]).mean() > COLORED_SHARE:
+    dtype = np.uint8 if result.itemsize == 1 else np.uint16
+    if colored(with_depth(source[::3, ::3], dtype)).mean() > COLORED_SHARE:
         return result
+    source = with_depth(source, dtype)
     return run_step(get_device(result), take_chroma, source, result, cv2.dilate(colored(source), MARGIN))
 
 

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from image_core.arrays.placement import start_download
 from image_core.device.nested import flatten, map_arrays
 from image_core.errors import NotFiniteError
-from image_core.images import resize_bicubic, with_depth
+from image_core.images import are_finite, resize_bicubic, with_depth
 from image_core.step import Array
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.media.writing.levels import strip_frame
@@ -49,7 +49,7 @@ def finish_frame(transfer: Transfer) -> Frame:
     """Wait for a frame, and resize its alpha. Raises NotFiniteError."""
     frame = transfer.frame
     arrays = transfer.wait()
-    if not all(np.isfinite(checksum).all() for checksum in arrays[transfer.planes :]):
+    if not are_finite(arrays[transfer.planes :]):
         raise NotFiniteError(0)
     if transfer.planes:
         downloaded = iter(arrays)

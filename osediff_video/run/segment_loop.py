@@ -66,7 +66,7 @@ def write_segments(
         except RetryError as retry:
             has_overflowed |= retry.has_overflowed
             continue
-        if not has_overflowed or run.first == part.first:  # the video has ended
+        if part.after != run.first:  # the video has ended before the part
             return
         has_overflowed = False
 

@@ -44,7 +44,7 @@ def run_inference(model):
     strengths = [np.full((8, 8), STRENGTH, np.float32)]
     inputs = Step([START], model.options, Workload(1, None), strengths=strengths, embedding=model.text)
     [latent] = model.network.predict_latents(inputs)
-    return model.network.decode_latent(latent, inputs, Previous(WARPED, FLOW, CONFIDENCE, BLEND))[0].copy()
+    return model.network.decode_latent(inputs, latent, Previous(WARPED, FLOW, CONFIDENCE, BLEND))[0].copy()
 
 
 def run_training(generator):

@@ -3,13 +3,10 @@
 from dataclasses import replace
 from typing import NamedTuple
 
-import numpy as np
-
 from image_core.arrays.expression import read_plane, sum_weighted
 from image_core.arrays.filters import stretch
 from image_core.arrays.placement import may_have_any, stack
 from image_core.arrays.steps import run_step
-from image_core.images import with_depth
 from osediff_video.images.grey import keep_grey
 from osediff_video.media.writing.dither import dithered
 from osediff_video.types import ColorTags, Frame, ImageArray, Planes
@@ -32,7 +29,7 @@ def rgb_of(frame: Frame) -> ImageArray:
     image = Frame(pixels=frame.rounded).rgb
     if frame.original is frame.pixels:
         return image
-    return keep_grey(with_depth(frame.source.image, np.uint8 if image.itemsize == 1 else np.uint16), image)
+    return keep_grey(frame.source.image, image)
 
 
 def planes_of(

@@ -83,16 +83,25 @@ def get_serial_share(model: Upscaler) -> float:
 
 def count_processes(plan: VideoPlan, model: Upscaler, segments: int, context: int = 0, lookahead: int = 0) -> int:
     """Return how many should make so many segments, within the cores and the free memory."""
-    pixels = plan.height * plan.width
-    work = (plan.output_frames(segments * plan.segment_frames) or 0) * pixels
-    limits = [count_fitting(plan, model, lookahead), work / LEAST_PIXELS]
+    limits = [count_fitting(plan, model, lookahead), count_worthwhile(plan, segments, model.is_on_gpu)]
     if not (plan.encoder.codec.startswith("lib") or plan.encoder.codec in ("ffv1", "prores_ks", "png", "qtrle")):
         limits.append(MOST_ON_GPU)
     if model.is_on_gpu:
-        fitting = free_bytes(model.planner.device) / estimate_gpu_bytes(model, plan.upscaled_size)
-        limits += [MOST_ON_GPU, work / LEAST_GPU_PIXELS, fitting]
-    costs = Costs(get_serial_share(model), CONTEXT_COST * (context + lookahead) / plan.segment_frames)
-    return costs.choose_count(segments, default_threads(), int(min(limits)))
+        limits.append(int(free_bytes(model.planner.device) / estimate_gpu_bytes(model, plan.upscaled_size)))
+    costs = estimate_costs(plan, get_serial_share(model), context + lookahead)
+    return costs.choose_count(segments, default_threads(), min(limits))
+
+
+def count_worthwhile(plan: VideoPlan, segments: int, is_on_gpu: bool) -> int:
+    """Return the most processes for which so many segments are enough work."""
+    pixels = (plan.output_frames(segments * plan.segment_frames) or 0) * plan.height * plan.width
+    if is_on_gpu:
+        return min(MOST_ON_GPU, int(pixels / LEAST_GPU_PIXELS))
+    return int(pixels / LEAST_PIXELS)
+
+
+def estimate_costs(plan: VideoPlan, serial: float, frames_around_task: int) -> Costs:
+    return Costs(serial, CONTEXT_COST * frames_around_task / plan.segment_frames)
 
 
 def estimate_gpu_bytes(model: Upscaler, size: Size) -> float:

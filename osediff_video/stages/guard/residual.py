@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 
 from image_core.arrays.expression import Expression, Filter, read_plane, sum_weighted
 from image_core.arrays.filters import evaluate_lanczos, make_centred_filter, stretch
-from osediff_video.planes.yuv import Floats, resize_plane
+from osediff_video.planes.yuv import Floats, halve_size, resize_plane
 
 FOUND, FOUND_ALONE, FOLLOWED = 3.3, 5.6, 1.1
 """In deviations of the noise: the least peak of content among much more of it, and alone; and where its slope ends."""
@@ -56,7 +56,7 @@ class Residual:
 
     def noise_of(self, plane: Floats) -> Floats:
         """Return the local deviation of the noise at half size."""
-        return cv2.resize(np.maximum(measure_tile_noise(plane), self.floor), get_half_size(plane))
+        return cv2.resize(np.maximum(measure_tile_noise(plane), self.floor), halve_size(plane.shape)[::-1])
 
     def deviations(self, plane: Floats, noise: Floats) -> Floats:
         """Return at half size how far a smoothed difference stands out."""
@@ -206,9 +206,5 @@ def measure_slope(halved: Floats) -> Floats:
     return cv2.morphologyEx(halved, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)) / np.float32(4)
 
 
-def get_half_size(plane: Floats) -> tuple[int, int]:
-    return (plane.shape[1] + 1) // 2, (len(plane) + 1) // 2
-
-
 def halve_plane(plane: Floats) -> Floats:
-    return resize_plane(plane, get_half_size(plane)[::-1])
+    return resize_plane(plane, halve_size(plane.shape))

@@ -132,10 +132,10 @@ def start_reducing(frame: Frame) -> Frame:
 
 def reduce_picture(picture: Picture) -> list[Values]:
     planes = [plane for plane, _ in picture.list_layers()]
-    return run_step(picture.device, resize_planes, planes, picture.planes.y.shape)
+    return run_step(picture.device, resize_each, planes, picture.planes.y.shape)
 
 
-def resize_planes(planes: Sequence[Values], size: tuple[int, ...]) -> list[Values]:
+def resize_each(planes: Sequence[Values], size: tuple[int, ...]) -> list[Values]:
     return [resize_plane(plane, size) for plane in planes]
 
 

@@ -82,10 +82,9 @@ def predict_processes(plan: VideoPlan, model: str, max_segments: int, is_on_gpu:
         return dict.fromkeys(lengths, 1)
     if not is_on_gpu:
         return {segments: layout.count_processes(plan, upscaler, segments, context, lookahead) for segments in lengths}
-    costs = layout.Costs(layout.SERIAL_WITH_GPU, layout.CONTEXT_COST * (context + lookahead) / plan.segment_frames)
-    segment_pixels = plan.segment_frames * plan.height * plan.width
+    costs = layout.estimate_costs(plan, layout.SERIAL_WITH_GPU, context + lookahead)
     counts = {}
     for segments in lengths:
-        most = min(layout.MOST_ON_GPU, int(segments * segment_pixels / layout.LEAST_GPU_PIXELS))
+        most = layout.count_worthwhile(plan, segments, is_on_gpu)
         counts[segments] = costs.choose_count(segments, default_threads(), most)
     return counts
