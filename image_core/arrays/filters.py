@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.arrays.expression import Expression, Filter, read_plane
-from image_core.arrays.placement import get_rows
+from image_core.arrays.placement import get_device, get_rows
 from image_core.kernel.binding import Floats
 
 Kernel = Callable[[NDArray[np.float64]], NDArray[np.float64]]
@@ -29,7 +29,11 @@ def stretch_mask(mask: Floats, shape: Sequence[int]) -> Floats:
 
 def pick_rows(plane: NDArray[Any], rows: NDArray[np.integer]) -> Expression:
     """Read `plane[rows]` without a copy."""
-    return read_plane(plane, Filter(rows.astype(np.int32), np.ones((len(rows), 1), np.float32), is_shift=False))
+    return read_plane(plane, make_picking_filter(rows))
+
+
+def make_picking_filter(rows: NDArray[np.integer]) -> Filter:
+    return Filter(rows.astype(np.int32), np.ones((len(rows), 1), np.float32), is_shift=False)
 
 
 def make_repeating_filter(samples: int, times: int) -> Filter:
@@ -151,9 +155,22 @@ def blur(plane: NDArray[Any], sigma_down: float, sigma_across: float) -> Express
 
 @lru_cache(64)
 def make_gaussian(samples: int, sigma: float) -> Filter:
+    return make_centred_filter(make_gaussian_taps(sigma), samples)
+
+
+def make_gaussian_taps(sigma: float) -> Floats:
     reach = math.ceil(2.5 * sigma)
     taps = np.exp(-np.square(np.arange(-reach, reach + 1) / sigma) / 2).astype(np.float32)
-    return make_centred_filter(taps / taps.sum(), samples)
+    return np.divide(taps, taps.sum())
+
+
+def correlate(plane: NDArray[Any], down: Floats, across: Floats) -> Expression:
+    """Centre an odd number of taps on each sample. Unlike the weights of a `Filter`, they can be a step's inputs."""
+    if get_device(plane) is None:
+        return read_plane(plane, *map(make_centred_filter, (down, across), plane.shape))
+    from image_core.arrays.on_torch import correlate_rows
+
+    return read_plane(correlate_rows(correlate_rows(plane.T, across).T, down))
 
 
 def read_box_mean(plane: NDArray[Any], side: int) -> Expression:

@@ -66,6 +66,15 @@ def upload_taps(axis: Any, samples: int, device: Device) -> list[Tensor]:
     return [move(part, device) for part in (rows, offsets, axis.weights[results, taps])]
 
 
+def correlate_rows(plane: Any, taps: Any) -> Any:
+    """Do as `filter_rows` with an odd number of taps, centred on each row."""
+    numbers = torch.arange(len(plane), device=plane.device)
+    shifts = torch.arange(len(taps), device=plane.device) - len(taps) // 2
+    rows = (numbers[:, None] + shifts).clamp(0, len(plane) - 1).flatten()
+    weights = taps.repeat(len(plane))
+    return torch.embedding_bag(plane.contiguous(), rows, numbers * len(taps), False, 0, False, weights)[0]
+
+
 def filter_plane(plane: Tensor, down: Any, across: Any) -> Tensor:
     """Return float32. The pass across needs transposing, so it gets the fewer rows."""
     if across is None:

@@ -39,6 +39,13 @@ def run_isolated[T](step: Callable[..., T], *arguments: Any) -> tuple[T, list[Ar
     return context.run(step, *arguments), checksums
 
 
+def run_without_graphs[T](work: Callable[..., T], *arguments: Any) -> T:
+    """Do work whose shapes keep changing. Graphs of its steps would displace each other."""
+    context = copy_context()
+    context.run(GRAPHS.set, None)
+    return context.run(work, *arguments)
+
+
 def keep_alive(tensors: Iterable[Array]) -> None:
     """Declare tensors that a step reads besides its inputs. A graph has only their addresses, so it must hold them."""
     if (constants := CONSTANTS.get()) is not None:

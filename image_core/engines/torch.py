@@ -6,6 +6,8 @@ from functools import partial
 import torch
 from torch import Tensor
 
+from image_core.arrays.placement import get_device
+from image_core.arrays.steps import keep_alive, run_step
 from image_core.device.tiling import even_tile, run_tiled
 from image_core.device.transfer import download_images, upload_images
 from image_core.engines.compiled import Compilation, compile_networks
@@ -17,7 +19,7 @@ from image_core.generator import Generator, KLAutoencoder
 from image_core.images import Values
 from image_core.models.load_generator import load_generator
 from image_core.models.tiny_decoder import identify_tiny, use_tiny_decoder
-from image_core.networks.community.catalogue import WEAK_DENOISE
+from image_core.networks.community.catalogue import COMPACT_ARCHITECTURE, WEAK_DENOISE
 from image_core.networks.community.compact_weights import find_main_file
 from image_core.networks.community.torch_network import TorchNetwork, read_state
 from image_core.networks.compact.doubler import Doubler
@@ -96,8 +98,31 @@ def read_community_network(spec: LoadSpec, denoise: float) -> TorchNetwork:
 
 def wrap_community_network(network: TorchNetwork, spec: LoadSpec) -> ImageNetwork:
     dtype = getattr(torch, spec.dtype)
-    run, module = partial(run_image_network, network, network.scale, spec.device), network.module.to(spec.device, dtype)
+    module = network.module.to(spec.device, dtype)
+    if network.architecture == COMPACT_ARCHITECTURE:
+        run = partial(run_compact_network, network, spec.device)
+    else:  # spandrel's architectures may upload, wait or cache, which a graph cannot hold
+        run = partial(run_image_network, network, network.scale, spec.device)
     return ImageNetwork(run, network.scale, network.bytes_per_pixel * dtype.itemsize // 4, module)
+
+
+def run_compact_network(
+    network: TorchNetwork, device: str, image: Values, tile: int, overlap: int, progress: Progress
+) -> Values:
+    """Do as `run_image_network`, in one step if the image is on the device and needs no tiles."""
+    if get_device(image) is None or max(image.shape[:2]) > tile:
+        return run_image_network(network, network.scale, device, image, tile, overlap, progress)
+    result = run_step(device, run_whole, network, network.parameter.dtype, image)
+    progress(1.0)
+    return result
+
+
+@torch.inference_mode()
+def run_whole(network: TorchNetwork, _: torch.dtype, image: Values) -> Values:
+    """Upscale an image on the device. The type of the weights only tells graphs apart."""
+    keep_alive(network.module.parameters())
+    source = upload_images([image], network.parameter.device) / 2 + 0.5
+    return download_images(network(source) * 2 - 1, image)[0]
 
 
 @torch.inference_mode()

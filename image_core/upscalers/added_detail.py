@@ -9,7 +9,15 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from image_core.arrays.expression import Expression, read_plane
-from image_core.arrays.filters import blur, read_bicubic, resample_bicubic, stretch, stretch_mask
+from image_core.arrays.filters import (
+    blur,
+    correlate,
+    make_gaussian_taps,
+    read_bicubic,
+    resample_bicubic,
+    stretch,
+    stretch_mask,
+)
 from image_core.arrays.placement import (
     Device,
     gather,
@@ -20,7 +28,7 @@ from image_core.arrays.placement import (
     may_have_any,
     move,
 )
-from image_core.arrays.steps import run_step
+from image_core.arrays.steps import run_step, run_without_graphs
 from image_core.device.memory import Size
 from image_core.images import ImageArray, Region, Values, compute_luma, factor_between, peak, scale_region, with_depth
 from image_core.networks.local_strength.degradation import measure_degradation
@@ -130,24 +138,46 @@ def add_detail(
     regions: of the source, where only these were drawn; the rest is then black.
     """
     restored, drawn = gather(restored, drawn)
+    if not regions:
+        return add_whole_detail(restored, drawn, source, weights)
     result = make_zeros(drawn.shape, "uint16", get_device(drawn))
-    size = source.shape[:2]
-    for region in regions or [np.s_[0 : size[0], 0 : size[1]]]:
-        place = scale_region(region, size, drawn.shape[:2])
-        part = scale_region(region, size, restored.shape[:2])
-        target, start = result[place], restored[part]
-        shape = target.shape[0], target.shape[1]
-        weight = stretch(weights.weight[region], shape)
-        sigmas = [weights.sigma_px * large / small for large, small in zip(shape, source[region].shape, strict=False)]
-        plain = stretch(weights.plain[region], shape) if may_have_any(weights.plain[region]) else None
-        texture = 0 if weights.texture is None else read_bicubic(weights.texture[part], shape) * 257
-        for channel in range(3):  # one by one: each worker holds these floats beside the model's buffers
-            base = upsample_channel(start, channel, shape)
-            detail = (upsample_channel(drawn[place], channel, shape) - base).compute()
-            mixed = (read_plane(detail) - blur(detail, *sigmas) + texture) * weight + base
-            if plain is not None:
-                mixed += (upsample_channel(source[region], channel, shape) - base) * plain
-            target[..., channel] = mixed.compute(16)
+    for region in regions:
+        place = scale_region(region, source.shape[:2], drawn.shape[:2])
+        part = scale_region(region, source.shape[:2], restored.shape[:2])
+        texture = None if weights.texture is None else weights.texture[part]
+        cropped = DetailWeights(weights.weight[region], weights.plain[region], weights.sigma_px, texture)
+        result[place] = run_without_graphs(add_whole_detail, restored[part], drawn[place], source[region], cropped)
+    return result
+
+
+def add_whole_detail(restored: ImageArray, drawn: ImageArray, source: ImageArray, weights: DetailWeights) -> ImageArray:
+    sides = zip(drawn.shape[:2], source.shape[:2], strict=True)
+    taps = [make_gaussian_taps(weights.sigma_px * large / small) for large, small in sides]
+    planes = weights.weight, weights.plain, weights.texture
+    return run_step(get_device(drawn), mix_detail, restored, drawn, source, planes, taps)
+
+
+def mix_detail(
+    restored: ImageArray,
+    drawn: ImageArray,
+    source: ImageArray,
+    planes: tuple[Values, Values, Values | None],
+    taps: Sequence[Values],
+) -> ImageArray:
+    """Do the arithmetic of `add_detail`. planes: those of `DetailWeights`. taps: of the Gaussian, down and across."""
+    small_weight, small_plain, small_texture = planes
+    shape = drawn.shape[0], drawn.shape[1]
+    weight = stretch(small_weight, shape)
+    plain = stretch(small_plain, shape) if may_have_any(small_plain) else None
+    texture = 0 if small_texture is None else read_bicubic(small_texture, shape) * 257
+    result = make_zeros(drawn.shape, "uint16", get_device(drawn))
+    for channel in range(3):  # one by one: each worker holds these floats beside the model's buffers
+        base = upsample_channel(restored, channel, shape)
+        detail = (upsample_channel(drawn, channel, shape) - base).compute()
+        mixed = (read_plane(detail) - correlate(detail, *taps) + texture) * weight + base
+        if plain is not None:
+            mixed += (upsample_channel(source, channel, shape) - base) * plain
+        result[..., channel] = mixed.compute(16)
     return result
 
 

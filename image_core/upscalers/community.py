@@ -2,7 +2,8 @@
 
 from functools import lru_cache
 
-from image_core.arrays.placement import make_contiguous
+from image_core.arrays.placement import get_device, make_contiguous
+from image_core.arrays.steps import run_step
 from image_core.device.memory import TilePlanner
 from image_core.engines.interface import LoadSpec, Networks, Progress, open_engine
 from image_core.images import Values
@@ -61,8 +62,7 @@ class CommunityUpscaler(Upscaler):
 
     def run_without_grid(self, image: Values, tile_px: int, overlap_px: int, progress: Progress) -> Values:
         result = make_contiguous(self.network.run(image, tile_px, overlap_px, progress))
-        remove_grid(result, self.network.scale)
-        return result
+        return run_step(get_device(result), remove_grid, result, self.network.scale)
 
 
 load = CommunityUpscaler

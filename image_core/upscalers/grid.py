@@ -5,11 +5,12 @@ source can, so fabric, halftones and screens keep theirs.
 """
 
 import math
+from functools import lru_cache
 
 import numpy as np
 
-from image_core.arrays.expression import read_plane
-from image_core.arrays.filters import pick_rows, read_box_mean
+from image_core.arrays.expression import Filter, read_plane
+from image_core.arrays.filters import make_picking_filter, read_box_mean
 from image_core.arrays.placement import (
     get_device,
     get_namespace,
@@ -31,18 +32,27 @@ FEW, MOST_EXCESS = 0.03, 3 / 127.5
 """With this share of busy pixels, half of their excess is removed. A larger RMS is content, such as a table."""
 
 
-def remove_grid(image: Values, scale: int) -> None:
+def remove_grid(image: Values, scale: int) -> Values:
     """Subtract the local mean of each phase from a network's result, contiguous (H, W, 3) in [-1, 1], in place."""
     xp = get_namespace(image)
-    rows, numbers = get_rows(image), np.arange(len(image))
+    rows = get_rows(image)
+    by_block, by_pixel, by_phase = make_row_filters(len(image), scale)
     green = extract_fine(image[..., 1], scale)
     smooth, busy = weigh_pixels(green, image.shape)
     biases = [estimate_bias(green if one == 1 else extract_fine(image[..., one], scale), smooth) for one in range(3)]
     blocks = repeat(xp.stack(biases, -1), BLOCK, 2).reshape(scale * len(green), -1)[:, : rows.shape[1]]
-    local = pick_rows(blocks, numbers // (BLOCK * scale) * scale + numbers % scale)
+    local = read_plane(blocks, by_block)
     excess = xp.tile(repeat(estimate_excess(green, busy, biases[1]), 3, 1), (image.shape[1] // scale,))
-    share = pick_rows(repeat(busy.reshape(-1, busy.shape[2])[:, : image.shape[1]], 3, 1), numbers // scale)
-    (read_plane(rows) - local - share * pick_rows(excess, numbers % scale)).clip(-1, 1).compute(out=rows)
+    share = read_plane(repeat(busy.reshape(-1, busy.shape[2])[:, : image.shape[1]], 3, 1), by_pixel)
+    (read_plane(rows) - local - share * read_plane(excess, by_phase)).clip(-1, 1).compute(out=rows)
+    return image
+
+
+@lru_cache(16)
+def make_row_filters(height: int, scale: int) -> tuple[Filter, ...]:
+    """Return filters that pick rows by block and phase, by source pixel, and by phase."""
+    pixels, phases = np.divmod(np.arange(height), scale)
+    return tuple(map(make_picking_filter, (pixels // BLOCK * scale + phases, pixels, phases)))
 
 
 def extract_fine(plane: Values, scale: int) -> Values:

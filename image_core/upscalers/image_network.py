@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from image_core.arrays.color import fix_colors
 from image_core.arrays.filters import resample_bicubic
 from image_core.arrays.placement import Device, copy_array, get_device, make_contiguous, make_zeros, move
+from image_core.arrays.steps import run_without_graphs
 from image_core.device.memory import SMALLEST_TILE_PX, Workload
 from image_core.engines.interface import ImageNetwork
 from image_core.errors import numbering_from
@@ -33,7 +34,9 @@ def upscale_batch(upscaler: Upscaler, batch: Batch, network: ImageNetwork) -> li
     """Implement `forward` with an engine's network."""
 
     def upscale(request: Request) -> ImageArray:
-        return (upscale_regions if request.regions else upscale_whole)(upscaler, batch, network, request)
+        if request.regions:
+            return run_without_graphs(upscale_regions, upscaler, batch, network, request)
+        return upscale_whole(upscaler, batch, network, request)
 
     return predict_each(batch, upscale)
 

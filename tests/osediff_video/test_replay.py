@@ -3,6 +3,7 @@
 import json
 import subprocess
 import sys
+from functools import partial
 
 import numpy as np
 import pytest
@@ -101,6 +102,17 @@ def test_a_caller_on_its_own_stream_gets_finished_results(device):
     torch.cuda.synchronize()
     with torch.cuda.stream(torch.cuda.Stream()):
         assert torch.equal(upscale_frames(frames, model=model), expected)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("scale", [2, 4])
+def test_the_default_device_of_the_caller_changes_nothing(scale):
+    frames = draw_frames("short")
+    run = partial(upscale_frames, frames, scale=scale, engine="torch", device="cpu", max_delay_frames=8)
+    expected = list(run())
+    with torch.device("meta"):  # its tensors hold no numbers
+        made = list(run())
+    assert np.array_equal(made, expected)
 
 
 @pytest.mark.integration

@@ -6,7 +6,7 @@ import torch
 
 from image_core.arrays.color import ColorStats, fix_colors
 from image_core.arrays.expression import read_plane, sum_weighted
-from image_core.arrays.filters import blur, read_area_mean, read_bicubic, stretch
+from image_core.arrays.filters import blur, correlate, read_area_mean, read_bicubic, stretch
 from image_core.arrays.placement import get_device, move, move_together, pad_to_latent, split_channels, to_host
 from image_core.device.transfer import check_result
 from image_core.errors import NotFiniteError
@@ -33,6 +33,7 @@ BLOCKS = resize_to_blocks([*6 * draw(2, 13, 19, seed=2), np.abs(draw(13, 19))], 
 MASK = np.abs(draw(5, 7, seed=3))
 GREY = np.random.default_rng(0).integers(0, 65535, (13, 19, 1), np.uint16).repeat(3, 2)
 GREY[0, 0, 0] = 0
+TAPS = np.float32([0.1, 0.2, 0.4, 0.25, 0.05]), np.float32([0.7, 0.2, 0.1])
 STATS = ColorStats((0.01, 0.0, -0.02), (1.0, 1.1, 0.9))
 OPERATIONS = {
     "arithmetic": lambda image: (
@@ -42,6 +43,7 @@ OPERATIONS = {
     "weighted sum": lambda image: sum_weighted(split_channels(image), (0.3, -2, 0.7), 5).clip(4, 6).compute(),
     "product": lambda image: (read_plane(image[..., 0]) + read_plane(image[..., 1]) * image[..., 2]).compute(),
     "blur": lambda image: blur(image[..., 1], 2, 0.7).compute(),
+    "taps": lambda image: correlate(image[..., 1], *(move(one, get_device(image)) for one in TAPS)).compute(),
     "upscale": lambda image: read_bicubic(image, (131, 200)).compute(),
     "reduce": lambda image: read_area_mean(image, (9, 31)).compute(),
     "bilinear": lambda image: resize(image, (20, 100)),
