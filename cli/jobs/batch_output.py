@@ -203,7 +203,7 @@ class PlanPrinter(Printer):
     def show_outcome(self, outcome: Outcome) -> None:
         self.count(outcome)
         task = outcome.task
-        notes = outcome.plan.warnings if outcome.plan else ()
+        notes = outcome.plan.warnings if outcome.plan else outcome.notes
         height, width = outcome.size
         cost = Cost(outcome.seconds, outcome.bytes, outcome.peak_bytes)
         if outcome.state == "planned":

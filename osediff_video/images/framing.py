@@ -9,6 +9,7 @@ from PIL import Image
 from osediff_video.images.gain_map import change_gain_map, turn_gain_map
 from osediff_video.images.image_file import ImageFile
 from osediff_video.images.phone import DEPTH_MAP, Attached
+from osediff_video.images.whole_picture import remove_whole_picture
 from osediff_video.metadata.exif import pack_exif, parse_exif, reset_orientation
 from osediff_video.metadata.pixel_size import remove_georeference
 from osediff_video.metadata.xmp_geometry import remove_panorama, remove_regions, turn_xmp
@@ -34,7 +35,7 @@ def crop_image(file: ImageFile, window: Window | None) -> ImageFile:
     """Return a part of the image, and of its gain map."""
     if window is None:
         return file
-    file = without_positions(file, is_transposed=False)
+    file = without_positions(remove_whole_picture(file), is_transposed=False)
     xmp = file.metadata.xmp and remove_regions(file.metadata.xmp)
     notes = ("left out: its face regions, which refer to the whole image",) if xmp != file.metadata.xmp else ()
     attached, xmp = change_gain_map(file.metadata.attached, xmp, partial(cut_same_part, window))

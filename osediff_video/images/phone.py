@@ -19,9 +19,11 @@ TRAILER = "data appended by a camera or an editor, which may hold captions"
 JPEG_START = re.compile(rb"\xd8\xff[\xc4\xdb\xe0\xe1]")
 """Without the first byte, which Sony and Minolta overwrite."""
 
-CLAIMS = rb"(?:hdrgm:\w+|HDRGainMap:\w+|\w+:(?:MotionPhoto|MicroVideo)\w*)"
+MOTION_CLAIMS = rb"\w+:(?:MotionPhoto|MicroVideo)\w*"
+CLAIMS = rb"hdrgm:\w+|HDRGainMap:\w+|" + MOTION_CLAIMS
 """Properties in XMP that are untrue without what they describe."""
 
+DIRECTORY = rb"(?s)<(G?Container:Directory)\b.*?</\1>"
 ISO_GAIN_MAP = b"urn:iso:std:iso:ts:21496:-1"
 GAIN_MAP_SIGNS = re.compile(rb"hdrgm:Version|HDRGainMap:|aux:hdrgainmap|" + ISO_GAIN_MAP)
 
@@ -87,6 +89,19 @@ def without_claims(xmp: bytes | None) -> bytes | None:
     """Return the packet without what it says of parts that are left out."""
     if xmp is None:
         return None
-    xmp = re.sub(rb"<(G?Container:Directory)\b.*?</\1>", b"", xmp, flags=re.DOTALL)
-    xmp = re.sub(rb"<(" + CLAIMS + rb")\b[^>]*(?:/>|>.*?</\1>)", b"", xmp, flags=re.DOTALL)
-    return re.sub(rb"\s" + CLAIMS + rb"=(?:\"[^\"]*\"|'[^']*')", b"", xmp)
+    return remove_properties(re.sub(DIRECTORY, b"", xmp), CLAIMS)
+
+
+def claim_only_gain_map(xmp: bytes) -> bytes:
+    """Do as `without_claims` for all parts but the gain map."""
+
+    def keep_if_needed(item: re.Match[bytes]) -> bytes:
+        return item[0] if re.search(rb"Semantic(?:=[\"']|>)(?:Primary|GainMap)", item[0]) else b""
+
+    xmp = re.sub(DIRECTORY, lambda found: re.sub(rb"(?s)<rdf:li\b.*?</rdf:li>", keep_if_needed, found[0]), xmp)
+    return remove_properties(xmp, MOTION_CLAIMS)
+
+
+def remove_properties(xmp: bytes, names: bytes) -> bytes:
+    xmp = re.sub(rb"<(" + names + rb")\b[^>]*(?:/>|>.*?</\1>)", b"", xmp, flags=re.DOTALL)
+    return re.sub(rb"\s(?:" + names + rb")=(?:\"[^\"]*\"|'[^']*')", b"", xmp)

@@ -7,6 +7,9 @@ from typing import NamedTuple
 HEADER = b"Photoshop 3.0\0"
 RESOLUTION, IPTC, EXIF, XMP = 1005, 1028, 1058, 1060
 THUMBNAILS = 1033, 1036
+DESCRIPTIVE = RESOLUTION, IPTC, 1008, 1034, 1035, 1061
+"""Besides the first two: a caption, the copyright flag, a URL and the digest of the IPTC records."""
+
 SIGNATURES = b"8BIM", b"PHUT", b"DCSR", b"AgHg", b"MeSa"
 
 

@@ -170,11 +170,23 @@ class TiffBlock:
 
     def is_unused(self, start: int, end: int, owner: Entry | None = None) -> bool:
         """Return whether a range of the block belongs to no directory, and to no entry besides `owner`."""
-        used = [(0, 8), (len(self.data), end)]
+        used = [*self._list_used(owner), (len(self.data), end)]
+        return not any(start < stop and begin < end for begin, stop in used)
+
+    def _list_used(self, ignored: Entry | None = None) -> list[tuple[int, int]]:
+        used = [(0, 8)]
         for directory in self.directories.values():
             used.append((directory.start, directory.link + 4))
-            used += [(entry.start, entry.end) for entry in directory.entries if entry != owner]
-        return not any(start < stop and begin < end for begin, stop in used)
+            used += [(entry.start, entry.end) for entry in directory.entries if entry != ignored]
+        return used
+
+    def erase_unused(self) -> None:
+        """Overwrite all bytes besides the header, the directories and their values, and cut them off at the end."""
+        position = 0
+        for start, end in sorted(self._list_used()):
+            self.data[position:start] = bytes(max(0, start - position))
+            position = max(position, end)
+        del self.data[position:]
 
     def append(self, value: bytes | bytearray) -> int:
         """Add bytes at the end, on a word boundary, and return their offset."""

@@ -22,6 +22,8 @@ NAMESPACES = {
     "acdsee-stArea": "http://ns.acdsee.com/sType/Area#",
     "acdsee-stDim": "http://ns.acdsee.com/sType/Dimensions#",
     "GPano": "http://ns.google.com/photos/1.0/panorama/",
+    "GImage": "http://ns.google.com/photos/1.0/image/",
+    "GDepth": "http://ns.google.com/photos/1.0/depthmap/",
     "xmpNote": "http://ns.adobe.com/xmp/note/",
 }
 """By their usual prefixes, which a packet may replace with its own."""

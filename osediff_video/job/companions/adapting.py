@@ -24,6 +24,7 @@ from osediff_video.metadata.xmp_geometry import (
     set_orientation,
     turn_xmp,
 )
+from osediff_video.metadata.xmp_pictures import remove_pictures
 from osediff_video.options.video import VideoOptions
 from osediff_video.sources.animation import AnimationSource, is_animation
 from osediff_video.types import UPRIGHT, Orientation
@@ -93,7 +94,7 @@ def adapt_xmp(data: bytes, change: Change, options: VideoOptions) -> bytes:
         xmp = turn_xmp(xmp, ROTATIONS[options.rotate], before)
         before = before[::-1] if ROTATIONS[options.rotate].transpose else before
     if options.crop:  # these describe the whole picture
-        xmp = remove_panorama(remove_regions(xmp))
+        xmp = remove_pictures(remove_panorama(remove_regions(xmp)))
     return resize_xmp(xmp, after, (after[0] / before[0], after[1] / before[1]))
 
 

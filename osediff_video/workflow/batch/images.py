@@ -40,7 +40,7 @@ class ImageWork:
     listener: Listener
 
     def plan(self, estimate: bool, source_size: tuple[int, int]) -> Outcome:
-        """Plan from the image's header, so that thousands take seconds. Only `strict` needs all of it."""
+        """Plan from the image's header, so that thousands take seconds. Only `strict` and a crop need all."""
         task = self.task
         if task.video.strict:
             check_nothing_is_lost(
@@ -51,6 +51,8 @@ class ImageWork:
             check_size_fits(self.task.target, planned.size)
         if not estimate:
             return planned
+        if task.video.crop:
+            planned = replace(planned, notes=read_source_image(task.source, task.video).notes)
         factor = factor_between(planned.source_size, planned.size)
         model = self.models.load_for_factor(self.task, self.listener.show_message, factor)
         seconds = self.models.estimator.estimate_image(planned.source_size, planned.size, model)
