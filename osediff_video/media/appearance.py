@@ -13,7 +13,7 @@ import numpy as np
 from osediff_video.media.reading.packet_times import PacketTimes
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.writing.encoder import EncoderPlan
-from osediff_video.media.writing.levels import SAMPLED, cells_for, levels
+from osediff_video.media.writing.levels import SAMPLED, cells_for, levels, saturation
 from osediff_video.media.writing.segment import Segment
 from osediff_video.media.yuv import sampling_of
 from osediff_video.types import Frame, Source, VideoInfo
@@ -123,7 +123,8 @@ def compare_cell_means(
     if isinstance(source, VideoSource):
         reach = float(reach_s(source) / info.time_base)
         fields += [slice(0, None, 2), slice(1, None, 2)] if source.deinterlace and info.height > 8 else []
-    known, is_grey = [], True
+    known = []
+    is_grey = segment.is_grey
     needed = (frame for frame in before if any(abs(frame.pts - pts) <= reach for pts, _ in after))
     for frame in map(encoder.convert_frame, needed):
         seen = Frame(frame.image) if encoder.color.matrix == RGB else frame
@@ -146,14 +147,6 @@ def compare_cell_means(
     if is_grey and max(saturation(frame) for _, frame in after) > level_tolerance(encoder):
         return "colour in black-and-white video"
     return None
-
-
-def saturation(frame: Frame) -> float:
-    """Return the largest distance from grey, in 8-bit code values."""
-    if (planes := frame.planes) is None:
-        return float(np.ptp(frame.image, axis=2).max()) / 2 / 256 ** (frame.image.itemsize - 1)
-    ends = (int(end) for plane in (planes.u, planes.v) for end in (plane.min(), plane.max()))
-    return max(abs(end / (1 << planes.bit_depth - 8) - 128) for end in ends)
 
 
 def level_tolerance(encoder: EncoderPlan) -> float:

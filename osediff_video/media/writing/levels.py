@@ -11,6 +11,7 @@ from osediff_video.color.curves import Curves
 from osediff_video.types import ColorTags, Frame
 from osediff_video.types.color import BT709, FULL_RGB
 from osediff_video.types.frame import Samples
+from osediff_video.types.planes import TOP_LEFT
 
 SAMPLED = (0, 6, 12)
 """The frames of a segment that are compared."""
@@ -31,6 +32,8 @@ def levels(frame: Frame, cells: tuple[int, int], rows: slice = slice(None)) -> N
     if (planes := frame.planes) is None:
         channels, coding = list(np.moveaxis(frame.image, 2, 0)), FULL_RGB.coding(8 * frame.image.itemsize)
     else:
+        if rows.step is None:  # the siting would move chroma between the cells; two fields must not be mixed
+            planes = planes.converted(planes.bit_depth, planes.color, (1, 1), TOP_LEFT)
         channels, coding = [planes.y, planes.u, planes.v], planes.color.coding(planes.bit_depth)
     means = [read_area_mean(channel[rows], cells[::-1]).compute() for channel in channels]
     values = np.stack([*means, np.ones_like(means[0])], axis=-1).reshape(-1, 4)
@@ -63,3 +66,11 @@ def model_change(frame: Frame) -> float:
         before = Frame(before.image)
     cells = cells_for(height, width)
     return round(float(np.abs(levels(frame, cells) - levels(before, cells)).mean(axis=0).max()), 2)
+
+
+def saturation(frame: Frame) -> float:
+    """Return the largest distance from grey, in 8-bit code values."""
+    if (planes := frame.planes) is None:
+        return float(np.ptp(frame.image, axis=2).max()) / 2 / 256 ** (frame.image.itemsize - 1)
+    ends = (int(end) for plane in (planes.u, planes.v) for end in (plane.min(), plane.max()))
+    return max(abs(end / (1 << planes.bit_depth - 8) - 128) for end in ends)

@@ -15,7 +15,7 @@ from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.color.curves import Curves, parse_curves
 from osediff_video.media.container import ffmpeg_name, reason
 from osediff_video.media.writing.encoder import Encoder, EncoderPlan, add_video
-from osediff_video.media.writing.levels import SAMPLED, model_change
+from osediff_video.media.writing.levels import SAMPLED, model_change, saturation
 from osediff_video.types import Bookmark, Frame
 
 
@@ -30,6 +30,7 @@ class Segment:
     damage: what the automatic controls found in the scene of its last frame, which may go on in the next segment.
     curves: those of `--restore-color` in that scene.
     source_frames: how many frames of the source it was made of; None in work of releases up to 0.9.0.
+    is_grey: the frames that are verified had no colour after all corrections; False in work of releases up to 0.13.0.
     """
 
     index: int
@@ -42,6 +43,7 @@ class Segment:
     damage: Controls | None = None
     curves: Curves | None = None
     source_frames: int | None = None
+    is_grey: bool = False
 
     @property
     def delay(self) -> int:
@@ -121,6 +123,7 @@ class SegmentWriter:
         self.source_indices = range(0)
         self.order: list[int] = []
         self.last_duration, self.change = 0, 0.0
+        self.is_grey = True
         self.damage: Controls | None = None
         self.curves: Curves | None = None
         try:
@@ -133,6 +136,7 @@ class SegmentWriter:
         """Encode one frame. Raises OutputError when the encoder or the disk fails."""
         if self.count in SAMPLED:
             self.change = max(self.change, model_change(frame))
+            self.is_grey = self.is_grey and saturation(frame.source) == 0
         self.source_indices = range(self.source_indices.start if self.count else frame.index, frame.index + 1)
         self.count += 1
         self.last_duration, self.damage = frame.duration, frame.damage
@@ -169,6 +173,7 @@ class SegmentWriter:
                 self.damage,
                 self.curves,
                 len(self.source_indices),
+                self.is_grey,
             )
             segment.save(self.folder)
         except (av.FFmpegError, OSError) as error:

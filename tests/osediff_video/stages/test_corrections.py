@@ -143,3 +143,32 @@ def test_auto_is_constant_within_a_scene_also_after_a_resume(tmp_path):
 def test_hdr_is_refused(shared, tmp_path, values):
     with pytest.raises(MediaError, match="SDR"):
         upscale(shared / "cases" / "hdr10.mkv", tmp_path / "out.mkv", model="none", options=UpscaleOptions(1, **values))
+
+
+@pytest.mark.integration
+def test_rotated_colour_bars_in_411_pass_the_verification(tmp_path):
+    bars = np.uint8([[[255, 255, 0], [0, 0, 255]] * 4]).repeat(48, 0).repeat(8, 1)
+    source = write_video(tmp_path / "in.mkv", [0, 512], codec="ffv1", pix_fmt="yuv411p", images=[bars] * 2)
+    assert upscale(source, tmp_path / "out.mp4", model="none", scale=1, video=VideoOptions(rotate=90)).verification.ok
+
+
+@pytest.mark.integration
+@pytest.mark.sample(8)
+@pytest.mark.parametrize("seed", range(60))
+def test_no_correction_fails_the_verification(tmp_path, seed):
+    rng = np.random.default_rng(seed)
+    scene = draw_scene(seed, (48, 64))
+    grey = scene[..., :1].repeat(3, 2)
+    bars = np.uint8(191 * rng.integers(0, 2, (1, 8, 3))).repeat(48, 0).repeat(8, 1)
+    sources = [[grey] * 14, [light(scene, -1, 2)] * 14, [(grey > 128) * np.uint8(180)] * 13 + [scene], [bars] * 14]
+    images = sources[seed % len(sources)]
+    pix_fmt = str(rng.choice(["yuv420p", "yuv411p", "yuv422p10le", "bgr0"]))
+    times = [512 * number for number in range(len(images))]
+    source = write_video(tmp_path / "in.mkv", times, codec="ffv1", pix_fmt=pix_fmt, images=images)
+    brightness, balance = ("auto" if rng.random() < 0.3 else rng.uniform(-3, 3) for _ in range(2))
+    options = UpscaleOptions(
+        int(rng.integers(1, 3)), brightness=brightness, white_balance=balance, saturation=rng.uniform(0, 2)
+    )
+    video = VideoOptions(rotate=90 * int(rng.integers(4)))
+    result = upscale(source, tmp_path / "out.mp4", model="none", options=options, video=video)
+    assert result.verification.ok, result.verification
