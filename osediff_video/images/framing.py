@@ -12,7 +12,7 @@ from osediff_video.images.phone import DEPTH_MAP, Attached
 from osediff_video.images.whole_picture import remove_whole_picture
 from osediff_video.metadata.exif import pack_exif, parse_exif, reset_orientation
 from osediff_video.metadata.pixel_size import remove_georeference
-from osediff_video.metadata.xmp_geometry import remove_panorama, remove_regions, turn_xmp
+from osediff_video.metadata.xmp_geometry import remove_editor_crop, remove_panorama, remove_regions, turn_xmp
 from osediff_video.types import UPRIGHT, Orientation, Window
 
 
@@ -38,6 +38,7 @@ def crop_image(file: ImageFile, window: Window | None) -> ImageFile:
     file = without_positions(remove_whole_picture(file), is_transposed=False)
     xmp = file.metadata.xmp and remove_regions(file.metadata.xmp)
     notes = ("left out: its face regions, which refer to the whole image",) if xmp != file.metadata.xmp else ()
+    xmp = xmp and remove_editor_crop(xmp)
     attached, xmp = change_gain_map(file.metadata.attached, xmp, partial(cut_same_part, window))
     alpha = None if file.alpha is None else window.margins(file.alpha)
     metadata = replace(file.metadata, xmp=xmp, attached=attached)

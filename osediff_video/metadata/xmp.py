@@ -21,6 +21,7 @@ NAMESPACES = {
     "acdsee-rs": "http://ns.acdsee.com/regions/",
     "acdsee-stArea": "http://ns.acdsee.com/sType/Area#",
     "acdsee-stDim": "http://ns.acdsee.com/sType/Dimensions#",
+    "crs": "http://ns.adobe.com/camera-raw-settings/1.0/",
     "GPano": "http://ns.google.com/photos/1.0/panorama/",
     "GImage": "http://ns.google.com/photos/1.0/image/",
     "GDepth": "http://ns.google.com/photos/1.0/depthmap/",

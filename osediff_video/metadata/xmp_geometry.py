@@ -30,6 +30,8 @@ REGION_LISTS = {
 }
 """Lists of regions that are given by their centres: the prefixes of their dimensions and areas, and an area's name."""
 
+EDITOR_CROP = r"crs:(?:HasCrop|Crop\w+)"
+
 Size = tuple[float, float]
 Box = tuple[float, float, float, float]
 """x, y, width and height."""
@@ -57,7 +59,7 @@ def turn_xmp(xmp: bytes, turn: Orientation, stored: tuple[int, int]) -> bytes:
         xmp = names.change_element(xmp, f"{prefix}:Regions", partial(turn_regions, names, prefix, turn, stored))
     xmp = names.change_text(xmp, "MPReg:Rectangle", partial(turn_rectangle, turn))
     xmp = names.change_element(xmp, "Iptc4xmpExt:RegionBoundary", partial(turn_boundary, names, turn, stored))
-    return names.remove(xmp, "xmp:Thumbnails")
+    return names.remove(turn_editor_crop(names, turn, xmp), "xmp:Thumbnails")
 
 
 @in_any_encoding
@@ -67,6 +69,11 @@ def remove_regions(xmp: bytes) -> bytes:
     for name in (*(f"{prefix}:Regions" for prefix in REGION_LISTS), "MPReg:Rectangle", "Iptc4xmpExt:RegionBoundary"):
         xmp = names.remove(xmp, name)
     return xmp
+
+
+@in_any_encoding
+def remove_editor_crop(xmp: bytes) -> bytes:
+    return Names(xmp).remove(xmp, EDITOR_CROP)
 
 
 @in_any_encoding
@@ -113,6 +120,21 @@ def turn_regions(names: Names, prefix: str, turn: Orientation, stored: tuple[int
     return names.change_element(
         regions, f"{prefix}:{element}", lambda found: turn_properties(names, found, keys, turn, (1, 1), True)
     )
+
+
+def turn_editor_crop(names: Names, turn: Orientation, xmp: bytes) -> bytes:
+    """Turn Lightroom's crop, which refers to the stored pixels until it is applied. A tilted one is removed."""
+    keys = [f"crs:Crop{side}" for side in ("Left", "Top", "Right", "Bottom")]
+    left, top, right, bottom = (names.get_number(xmp, key) for key in keys)
+    is_applied = names.get_text(xmp, "crs:AlreadyApplied") == b"True"
+    if is_applied or left is None or top is None or right is None or bottom is None:
+        return xmp
+    if names.get_number(xmp, "crs:CropAngle"):
+        return names.remove(xmp, EDITOR_CROP)
+    x, y, width, height = turn_box((left, top, right - left, bottom - top), turn)
+    for key, value in zip(keys, (x, y, x + width, y + height), strict=True):
+        xmp = names.set_number(xmp, key, value)
+    return xmp
 
 
 def turn_rectangle(turn: Orientation, text: bytes) -> bytes:

@@ -4,6 +4,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from osediff_video.files.suffixes import HEIC_IMAGES
+from osediff_video.images.framing import rotate_image
 from osediff_video.images.image_file import read_image
 from osediff_video.options.parsing import AUTO_CROP
 from osediff_video.options.video import VideoOptions
@@ -18,8 +19,8 @@ def read_framing(source: Path, options: VideoOptions) -> tuple[tuple[int, int], 
     """Return height and width after `rotate`, and what `crop` keeps of that. Raises ImageError or MediaError."""
     turn = ROTATIONS[options.rotate]
     if options.crop == AUTO_CROP:
-        image = turn(read_image(source).image)
-        return (len(image), image.shape[1]), find_window(image, AUTO_CROP, source)
+        file = rotate_image(read_image(source), turn)
+        return (len(file.image), file.image.shape[1]), find_window(file, AUTO_CROP, source)
     size = read_image_size(source)
     height, width = size[::-1] if turn.transpose else size
     return (height, width), parse_window(options.crop, width, height, source) if options.crop else None

@@ -18,6 +18,7 @@ from osediff_video.metadata.xmp import in_any_encoding
 from osediff_video.metadata.xmp_geometry import (
     ORIENTATIONS,
     read_orientation,
+    remove_editor_crop,
     remove_panorama,
     remove_regions,
     resize_xmp,
@@ -94,7 +95,8 @@ def adapt_xmp(data: bytes, change: Change, options: VideoOptions) -> bytes:
         xmp = turn_xmp(xmp, ROTATIONS[options.rotate], before)
         before = before[::-1] if ROTATIONS[options.rotate].transpose else before
     if options.crop:  # these describe the whole picture
-        xmp = remove_pictures(remove_panorama(remove_regions(xmp)))
+        for remove in (remove_regions, remove_panorama, remove_editor_crop, remove_pictures):
+            xmp = remove(xmp)
     return resize_xmp(xmp, after, (after[0] / before[0], after[1] / before[1]))
 
 
