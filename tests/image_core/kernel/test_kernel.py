@@ -220,7 +220,8 @@ def test_a_processor_gets_the_best_kind_that_it_can_run(monkeypatch):
 
 @pytest.mark.skipif("avx2" not in HERE or not shutil.which("qemu-x86_64"), reason="needs AVX2 and qemu-user")
 @pytest.mark.parametrize(("processor", "kind"), [("Nehalem", "plain"), ("Haswell", "avx2")])
-def test_an_emulated_processor_is_not_taken_for_its_host(processor, kind):
+def test_an_emulated_processor_is_not_taken_for_its_host(monkeypatch, processor, kind):
+    monkeypatch.delenv("OPENBLAS_CORETYPE", raising=False)  # it would force the host's instructions on NumPy
     code = "from image_core.kernel.choice import find_kernel; print(find_kernel().kind)"
     said = subprocess.check_output(["qemu-x86_64", "-cpu", processor, sys.executable, "-c", code], text=True)
     assert said.strip() == kind
