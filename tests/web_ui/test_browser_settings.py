@@ -267,6 +267,20 @@ def test_the_model_of_a_preset_goes_with_it(page):
     assert control(page, "Model").input_value() == "auto"
 
 
+def test_a_saved_preset_leaves_the_rotation_with_its_file(page):
+    open_source(page, "clip.mp4")
+    control(page, "Rotate").select_option("90")
+    command_has(page, "--rotate 90")
+    button(page, "Save the settings as a preset").click()
+    control(page, "Name of the preset").fill("upright")
+    button(page, "Save preset").click()
+    until(page, "document.querySelector('[name=preset]').value === 'saved:upright'")
+    command_has(page, "--rotate 90")
+    button(page, "Reset").click()
+    change(page, "Preset", "saved:upright")
+    assert "--rotate" not in page.locator("#command").input_value()
+
+
 def test_the_live_frame_is_the_paused_one_and_is_saved_in_its_shape(page, films):
     write_video(films / "wide pixels.mp4", [512 * n for n in range(75)], size=(36, 64), aspect=2)
     open_source(page, "wide pixels.mp4")

@@ -5,7 +5,9 @@ import { load, loadList, store, storeList } from './storage.js';
 
 const CORRECTIONS = ['aspect', 'rotate', 'brightness', 'white_balance', 'saturation', 'input_matrix', 'input_range'];
 const OF_ONE_SOURCE = ['crop', ...CORRECTIONS.map((name) => `options.${name}`)];  // they would spoil the files of another day
-const NOT_IN_PRESETS = ['container', 'image_format'];
+const ROTATION = 'options.rotate';
+const FRAMING = ['crop', ROTATION];
+const NOT_IN_PRESETS = ['container', 'image_format', ROTATION];
 const LISTED = ['source', 'label', 'kind'];
 const SKIPPED = ['source', 'reason'];
 const saved = load('files') ?? {};
@@ -101,12 +103,15 @@ export function setValue(file, name, value, isException) {
   if (file) file.exceptions = pick(file.exceptions, (other) => other === 'crop' || !replaced.includes(other));
 }
 
-/** Return what a preset is made of: the crop that was drawn on one file is not. */
-export const getPresetSettings = (file) => ({ ...getBase(file), ...pick(file?.exceptions, (name) => name !== 'crop') });
+/** Return what a preset is made of: no rotation, and not the crop that was drawn on one file. */
+export function getPresetSettings(file) {
+  const shared = pick(getBase(file), (name) => name !== ROTATION);
+  return { ...shared, ...pick(file?.exceptions, (name) => !FRAMING.includes(name)) };
+}
 
 /** Let a preset stand for the values that it was just saved from, so that no plan changes. */
 export function adoptPreset(file, preset) {
-  if (Object.keys(file?.exceptions ?? {}).some((name) => name !== 'crop')) file.exceptions.preset = preset;
+  if (Object.keys(file?.exceptions ?? {}).some((name) => !FRAMING.includes(name))) file.exceptions.preset = preset;
   else setBase(file, { ...pick(getBase(file), (name) => NOT_IN_PRESETS.includes(name)), preset });
 }
 
