@@ -114,8 +114,10 @@ def build_user_environment(home):
     """Return the environment of a user with this home folder, whose browser only notes its address in `opened`."""
     tools = home.parent / "tools"
     tools.mkdir(exist_ok=True)
-    (tools / "xdg-open").write_text(f'#!/bin/sh\necho "$1" >> "{home.parent}/opened"\n')
-    (tools / "xdg-open").chmod(0o755)
+    opener = tools / "xdg-open"
+    if not opener.exists():  # an earlier server may be running it just now
+        opener.write_text(f'#!/bin/sh\necho "$1" >> "{home.parent}/opened"\n')
+        opener.chmod(0o755)
     inherited = {name: value for name, value in os.environ.items() if not name.startswith("XDG_")}
     return inherited | {"HOME": str(home), "PYTHONPATH": str(ROOT), "PATH": f"{tools}:{os.environ['PATH']}"}
 
