@@ -71,6 +71,7 @@ def describe_presets() -> dict[str, Any]:
             "label": label,
             "saved": name.startswith(SAVED),
             "sets": list_set_controls(preset),
+            "rotate": preset.video.rotate,
         }
         for name, label, preset in named
     ]

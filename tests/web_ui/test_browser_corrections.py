@@ -6,7 +6,18 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from tests.support.browser import LONG_MS, button, command_has, control, open_source, start, type_custom, until
+from tests.support.browser import (
+    LONG_MS,
+    button,
+    command_has,
+    control,
+    open_source,
+    reload,
+    start,
+    type_custom,
+    unfold,
+    until,
+)
 from tests.support.media_files import sample_image, write_video
 
 pytestmark = pytest.mark.browser
@@ -63,8 +74,52 @@ def test_a_crop_turns_with_its_file_and_other_files_stay(page, films):
     for degrees, crop in (("90", "16x32+24+4"), ("270", "16x32+8+28"), ("none", "32x16+4+8"), ("90", "16x32+24+4")):
         control(page, "Rotate").select_option(degrees)
         command_has(page, f"--crop {crop}")
+    held = []
+    page.route("**/api/plan", held.append, times=2)
+    for degrees in ("180", "270", "90"):  # before any plan is back
+        control(page, "Rotate").select_option(degrees)
+    for route in held:
+        route.continue_()
+    assert control(page, "Custom crop").input_value() == "16x32+24+4"
     assert read_pane(page, "after").shape[:2] == (64, 48)
     assert page.locator("#crop-size").inner_text() == "16 × 32"
     page.locator("#files .file", has_text="clip.mp4").click()
     command_has(page, "clip.mp4")
     assert "--rotate" not in page.locator("#command").input_value()
+
+
+def test_the_rotation_of_a_preset_turns_the_crop_and_the_player(page, films, served):
+    picture = np.zeros((48, 64, 3), np.uint8)
+    picture[:24, :32] = 255
+    write_video(films / "corner.mp4", [512 * n for n in range(12)], size=(48, 64), images=[picture] * 12)
+    page.request.post(f"{served}/api/presets", data={"name": "Upright", "controls": {"options.rotate": "90"}})
+    reload(page)
+    control(page, "Model").select_option("none")
+    open_source(page, "corner.mp4")
+    button(page, "Draw").click()
+    control(page, "Left edge").press("Shift+ArrowRight")
+    command_has(page, "--crop 44x48+20+0")
+    control(page, "Preset").select_option(label="Upright")
+    command_has(page, "--crop 48x44+0+20")
+    assert "--rotate 90" in page.locator("#command").input_value()
+
+    button(page, "Play source").click()
+    until(page, "document.querySelector('.after video').currentTime > 0")
+    shown = Image.open(io.BytesIO(page.locator(".after video").screenshot())).convert("L")
+    assert shown.height > shown.width
+    assert (np.asarray(shown.resize((2, 2), Image.BOX)) > 128).tolist() == [[False, True], [False, False]]
+
+    control(page, "Preset").select_option("none")
+    command_has(page, "--crop 44x48+20+0")
+
+
+def test_corrections_of_colour_are_not_remembered(page, served):
+    stored = {"options.restore_color": 0.5, "options.force_color": True, "model": "none"}
+    page.request.post(f"{served}/api/remember", data={"settings": stored, "output": ""})  # as release 0.13.0 did
+    page.evaluate("sessionStorage.clear()")
+    reload(page)
+    unfold(page, "restoration")
+    assert control(page, "Restore colour").input_value() == "0"
+    with page.expect_request("**/api/remember") as sent:
+        control(page, "Restore colour").fill("1")
+    assert sent.value.post_data_json["settings"] == {"model": "none"}

@@ -80,7 +80,7 @@ function renderViewer(staleClip) {
   const marks = file && markFrame(file), last = live.getFrame();
   const clip = fitPreview(file?.preview, () => { file.preview = null; });
   const frame = fitPreview(last?.source === file?.source && !last?.error && last, () => { last.error = 'The preview cannot be shown.'; });
-  const asked = result ?? (playback && { ...playback, size: plan?.rotate % 180 ? plan.display_size.toReversed() : plan?.display_size }) ?? (staleClip ? null : clip);
+  const asked = result ?? (playback && { ...playback, size: plan?.display_size, rotate: plan?.rotate }) ?? (staleClip ? null : clip);
   const isCurrent = Boolean(file) && live.hasMarks(marks);
   const shown = asked ?? frame ?? clip, media = shown ?? sourceOf(file), key = JSON.stringify(media);
   if (key !== shownKey) viewer.show(media && { ...media });
@@ -89,7 +89,9 @@ function renderViewer(staleClip) {
   $('live-error').textContent = !asked && isCurrent ? last.error ?? '' : '';
   $('live-box').hidden = Boolean(asked);
   Object.assign($('play-source'), { hidden: !plan?.frame || plan.is_image || Boolean(result), disabled: busy, textContent: playback ? 'Close player' : 'Play source' });
-  crop.show(shown ? null : planning ? { ...plan, crop: null } : plan, drawing);
+  const isTurning = planning && plan && (plan.rotate ?? 0) !== workspace.getRotation(file);  // the picture is not turned yet
+  const framed = planning ? { ...plan, crop: null } : plan;
+  crop.show(shown || isTurning ? null : framed, drawing);
   live.updateFrame(plan && !(plan.refused || asked || drawing || busy) ? { ...requestOf(file), at: marks.at } : null, marks, planning);
   viewer.markChosen(settings.getValue('model'));
   $('comparison-close').hidden = !shown?.compared;
@@ -126,8 +128,9 @@ function changeSetting(name, value, isException) {
     if (file && !result && viewer.isVideo()) file.seenAt = viewer.position();
     if (name !== 'crop') drawing = false;  // so that the live preview shows the change
     const isTurn = name === 'options.rotate' && Boolean(file);
-    const turned = isTurn && !planning && crop.turn(settings.getValue('crop'), plan, Number(value) || 0);
-    if (turned) workspace.setValue(file, 'crop', turned, true);
+    const turning = isTurn && crop.isRectangle(settings.getValue('crop'));
+    if (turning) workspace.setValue(file, 'crop', settings.getValue('crop'), true);  // a shared crop turns for this file alone
+    if (turning || (file && name === 'crop')) workspace.anchorCrop(file, plan);
     workspace.setValue(file, name, value, isException || isTurn || (name === 'crop' && file?.kind === 'photo'));
   }
   inspect();
@@ -146,6 +149,7 @@ async function inspect(changed = true) {
   const answer = await (file ? api('plan', requestOf(file)).catch(refuse) : resolve());
   if (turn !== inspections) return;
   take(answer);
+  if (file) workspace.notePlan(file, answer);
   if (answer.refused || (plan ?? general)?.refused) say('answer', answer.refused);
   if (plan?.refused && !answer.refused) fileList.forget(new Set(files.map((one) => one.source)));  // as when a drive is back
   [plan, general, planning] = file ? [answer, null, false] : [null, answer, false];

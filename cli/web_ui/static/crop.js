@@ -25,13 +25,17 @@ export function showTyped() {
   draw([left, top, left + width, top + height].map((edge, number) => clamp(edge, 0, frame[number % 2])));
 }
 
-/** Return the crop that keeps the same part of the picture at another rotation; null if it is no rectangle. */
-export function turn(text, plan, degrees) {
-  const typed = text?.toLowerCase().replace(/\s/g, '').match(RECTANGLE);
-  if (!typed || !plan?.frame) return null;
+const matchRectangle = (text) => text?.toLowerCase().replace(/\s/g, '').match(RECTANGLE);
+
+export const isRectangle = (text) => Boolean(matchRectangle(text));
+
+/** Return the crop that keeps the same part of the picture at another rotation. from: the {frame, rotate} that it was set at. */
+export function turn(text, from, degrees) {
+  const typed = matchRectangle(text);
+  if (!typed || from.rotate === degrees) return text;
   let [width, height, left, top] = typed.slice(1).map(Number);
-  let whole = plan.frame;
-  for (let at = Number(plan.rotate); at !== degrees; at = (at + 90) % 360) {
+  let whole = from.frame;
+  for (let turns = (degrees - from.rotate + 360) % 360 / 90; turns > 0; turns--) {
     [width, height, left, top] = [height, width, whole[1] - top - height, left];
     whole = whole.toReversed();
   }

@@ -58,6 +58,9 @@ function take({ name, read: readValue }, isException = false) {
 /** Return the user's values that choosing a preset takes back. Their model stays. */
 export const listReplaced = (preset) => (presets[preset]?.sets ?? []).filter((name) => name !== 'model');
 
+/** Return the degrees by which a preset rotates, if it does. */
+export const getPresetRotation = (preset) => presets[preset]?.rotate;
+
 function groupOf(name) {
   if (!groups.has(name)) {
     const section = $('group').content.firstElementChild.cloneNode(true), [heading, common, folded] = section.children;

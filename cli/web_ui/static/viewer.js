@@ -15,6 +15,7 @@ let choosesZoom = false;  // once the size is known: 100% or Fit, whichever is l
  * size: the pixels at 100%, where they are not the file's. name: for saved frames. failed: called if it cannot be shown.
  * window: the part of `before` that `after` shows: left, top, width and height as shares of it.
  * keepsZoom: it appears without a click, so the view must not jump. from: seconds at which a video starts.
+ * rotate: degrees by which a single video is turned; `size` is that of the turned one.
  * compared: the results of several models, each {after, model, value, estimate}. use: called with the value of one.
  */
 export function show(media) {
@@ -30,6 +31,8 @@ export function show(media) {
   if (media.compared) addPanes(media);
   view.classList.toggle('grid', Boolean(media.compared));
   view.classList.toggle('still', !media.video);
+  view.classList.toggle('sideways', media.rotate % 180 > 0);
+  lead.style.rotate = media.rotate ? `${media.rotate}deg` : '';
   view.classList.toggle('alone', !media.before || media.compared?.length >= GRID_PANES);
   view.querySelector('.tag.left').textContent = media.label ?? 'Source';
   view.querySelector('.tag.right').textContent = media.model_label ? `Upscaled, ${media.model_label}` : 'Upscaled';

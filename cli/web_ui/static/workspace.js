@@ -1,9 +1,12 @@
 // The open files and the values that the user has set. A tab keeps them over a reload; the server keeps the shared ones for good.
 import { api } from './common.js';
+import * as crop from './crop.js';
 import * as settings from './settings.js';
 import { load, loadList, store, storeList } from './storage.js';
 
-const CORRECTIONS = ['aspect', 'rotate', 'brightness', 'white_balance', 'saturation', 'input_matrix', 'input_range'];
+const CORRECTIONS = [
+  'aspect', 'rotate', 'brightness', 'white_balance', 'saturation', 'restore_color', 'force_color', 'chroma_shift', 'input_matrix', 'input_range',
+];
 const OF_ONE_SOURCE = ['crop', ...CORRECTIONS.map((name) => `options.${name}`)];  // they would spoil the files of another day
 const ROTATION = 'options.rotate';
 const FRAMING = ['crop', ROTATION];
@@ -14,9 +17,10 @@ const saved = load('files') ?? {};
 const changed = new Map(saved.files?.map((file) => [file.source, file]));
 
 /**
- * Each {source, label, kind, name, start, end, trim, preview, settings, exceptions, inherits}.
+ * Each {source, label, kind, name, start, end, trim, preview, settings, exceptions, inherits, inheritedRotation, cropSetAt}.
  * settings: its own, in place of the shared ones. exceptions: accepted hints and a drawn crop, on top of either.
  * inherits: the controls that an earlier result may still set; undefined is all.
+ * cropSetAt: the {frame, rotate} that the crop among its exceptions is written for. It is turned whenever it is read.
  */
 export const files = loadList('list', LISTED)?.map((file) => changed.get(file.source) ?? file) ?? [...changed.values()];
 export const savedFile = changed.get(saved.files?.[saved.current]?.source);
@@ -31,7 +35,7 @@ const pick = (values, isWanted) => Object.fromEntries(Object.entries(values ?? {
 /** Begin with this tab's settings, or else with the last ones. */
 export function start(setup) {
   output ??= setup.remembered.output;
-  shared ??= pick(setup.remembered.settings, (name) => name in settings.controls);
+  shared ??= pick(setup.remembered.settings, (name) => name in settings.controls && !OF_ONE_SOURCE.includes(name));
   if (!setup.presets.some((preset) => preset.name === shared.preset)) delete shared.preset;
 }
 
@@ -78,7 +82,29 @@ function setBase(file, values) {
 }
 
 /** Return the user's values for a file. The server adds those of the preset and the automatic ones. A shared crop is for the videos. */
-export const getSettings = (file) => ({ ...getBase(file), ...file?.kind === 'photo' && { crop: '' }, ...file?.exceptions });
+export function getSettings(file) {
+  const values = { ...getBase(file), ...file?.kind === 'photo' && { crop: '' }, ...file?.exceptions };
+  if (file?.cropSetAt && file.exceptions?.crop) values.crop = crop.turn(values.crop, file.cropSetAt, getRotation(file));
+  return values;
+}
+
+/** Return the degrees that the next plan of a file will have, whether the user, a preset or an earlier result sets them. */
+export function getRotation(file) {
+  const values = { ...getBase(file), ...file.exceptions };
+  const inherited = (file.inherits ?? [ROTATION]).includes(ROTATION) && file.inheritedRotation;
+  return Number(values[ROTATION] ?? settings.getPresetRotation(values.preset) ?? inherited) || 0;
+}
+
+/** Tie a file's crop to its present rotation. plan: the latest, which may be of another rotation. */
+export function anchorCrop(file, plan) {
+  const rotate = getRotation(file);
+  file.cropSetAt = plan?.frame && { rotate, frame: (rotate - plan.rotate) % 180 ? plan.frame.toReversed() : plan.frame };
+}
+
+/** Note what a plan tells of the rotation of an earlier result. */
+export function notePlan(file, plan) {
+  if (plan.origins?.[ROTATION] === 'earlier') file.inheritedRotation = plan.values[ROTATION];
+}
 
 /** Return in a few words how the settings of a file differ from the shared ones. */
 export function describeOwn(file) {
