@@ -30,7 +30,7 @@ from cli.web_ui.restoring import Start
 from cli.web_ui.views import Views, list_companions, picture_of, read_poster
 from cli.web_ui.waits import Waits
 from osediff_video import OseDiffError
-from osediff_video.job.companions.finding import SUBTITLE_FOLDERS
+from osediff_video.job.companions.finding import TRACK_FOLDERS
 from osediff_video.options.parsing import parse_rotation
 from osediff_video.types.geometry import ROTATIONS
 
@@ -81,7 +81,7 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
 
     def setup(_: Request) -> Response:
         remembered = actions.queue.memory.recall_settings()
-        companions = {"companion_suffixes": uploads.COMPANIONS, "subtitle_folders": SUBTITLE_FOLDERS}
+        companions = {"companion_suffixes": uploads.COMPANIONS, "subtitle_folders": TRACK_FOLDERS}
         return answer(setup_facts(actions.folders, uploads.LARGEST_BYTES) | companions | {"remembered": remembered})
 
     async def upload(request: Request) -> Response:

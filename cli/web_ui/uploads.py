@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator
 from pathlib import Path
 
 from osediff_video import OutputError
-from osediff_video.job.companions.finding import APPLE_EDITS, SUBTITLE_FOLDERS, TIMED, find_companions
+from osediff_video.job.companions.finding import APPLE_EDITS, TIMED, TRACK_FOLDERS, find_companions
 
 LARGEST_BYTES = 2_000_000_000
 """Dropped files are copied; larger ones are opened by their path, which copies nothing."""
@@ -47,7 +47,7 @@ async def receive(
 def choose_folder(uploads: Path, name: str, beside: str) -> Path:
     """Return the folder of an upload; a new one where it would replace a source. Raises OutputError."""
     parts = name.split("/")
-    is_in_subs = parts[0].lower() in SUBTITLE_FOLDERS and is_companion(Path(name))
+    is_in_subs = parts[0].lower() in TRACK_FOLDERS and is_companion(Path(name))
     has_plain_parts = all(part == Path(part).name and part not in ("", "..") and "\0" not in part for part in parts)
     if not has_plain_parts or (len(parts) > 1 and not is_in_subs):
         raise OutputError("expected a file name without a folder")

@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from image_core.errors import MediaError, OseDiffError, OutputError, ReadError
 from image_core.storage.files import replacing, sha256
+from osediff_video.files.folder_index import index_folder
 from osediff_video.files.privacy import find_guards
 from osediff_video.files.target import add_number, check_name, fold_name
 from osediff_video.job.companions.adapting import adapt, name_adapted
@@ -88,7 +89,9 @@ class Companions:
         has_moved = os.path.lexists(kept)
         earlier = {self.target.with_name(name) for name, _ in self.recorded if name.startswith(f"{stem}.")}
         if is_replacing:  # a plain NAME.json is more often a log than Takeout's
-            earlier |= find_beside(self.target, self.target).keys() - {self.target.with_name(f"{stem}.json")}
+            earlier |= find_beside(index_folder(self.target.parent), self.target, self.target).keys() - {
+                self.target.with_name(f"{stem}.json")
+            }
         for path in filter(os.path.lexists, sorted(earlier | set(self.waiting))):
             new = self.waiting.get(path)
             if self._is_another_files(path) or (new and new.path == path):

@@ -4,6 +4,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
+from osediff_video.files.folder_index import index_folder
 from osediff_video.files.target import fold_name
 from osediff_video.sources.kinds import kind_of
 
@@ -27,7 +28,6 @@ def separate_targets(pairs: Sequence[Pair]) -> list[Pair]:
 
 def has_namesake(source: Path, name_result: Callable[[Path], str]) -> bool:
     """Return whether a video or image beside the source would get the same name, as IMG_1.jpg and img_1.png do."""
-    start = fold_name(f"{source.stem}.")
-    beside = (path for path in source.parent.glob("*") if fold_name(path.name).startswith(start) and path != source)
+    beside = (path for path in index_folder(source.parent).list_beginning(f"{source.stem}.") if path != source)
     name = fold_name(name_result(source))
     return any(fold_name(name_result(path)) == name and kind_of(path) in ("video", "image") for path in beside)

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 
 from image_core.errors import MediaError, OutputError
-from osediff_video.job.companions.finding import ANY_VIDEOS, TIMED, find_companions
+from osediff_video.job.companions.finding import ANY_VIDEOS, DEEPEST_FOLDER, TIMED, find_companions
 from osediff_video.workflow.batch.walk import Found, walk
 
 POLL_S = 1.0
@@ -48,7 +48,9 @@ def complete_files(
     while True:
         found = list(walk(folder, output, enters_discs=True))
         companions = {one.path for one in found if one.path.suffix.lower() in TIMED and not is_watched(one)}
-        for path in (*companions, *select_watched(found)):  # what arrives together is handed on once
+        complete = []
+        earlier = list(handed)  # what arrives together is handed on once
+        for path in (*companions, *select_watched(found)):
             stamp, now = stamp_of(path), time.monotonic()
             if stamp is None or handed.get(path) == stamp:
                 settling.pop(path, None)
@@ -59,7 +61,11 @@ def complete_files(
             elif now - since[1] >= settle_s and not is_written_to(path):
                 handed[path] = stamp
                 del settling[path]
-                yield from list_owners(path, handed) if path in companions else [path]
+                if path in companions:
+                    complete.append(path)
+                else:
+                    yield path
+        yield from list_owners(set(complete), earlier)
         if once and not settling:
             yield from (one.path for one in walk(folder, output, enters_discs=True) if is_unreadable(one))
             return
@@ -71,11 +77,11 @@ def select_watched(found: Iterable[Found]) -> list[Path]:
     return sorted(one.path for one in found if is_watched(one))
 
 
-def list_owners(companion: Path, handed: Iterable[Path]) -> list[Path]:
-    """Return those of the files that a companion follows."""
-    folders = companion.parents[:3]  # it may lie in Subs/NAME/
+def list_owners(companions: set[Path], handed: Iterable[Path]) -> list[Path]:
+    """Return those of the files that one of the companions follows."""
+    folders = {folder for companion in companions for folder in companion.parents[: DEEPEST_FOLDER + 2]}
     videos = (path for path in handed if path.suffix.lower() in ANY_VIDEOS and path.parent in folders)
-    return [video for video in videos if companion in find_companions(video, video)]
+    return [video for video in videos if not companions.isdisjoint(find_companions(video, video))]
 
 
 def is_watched(found: Found) -> bool:
