@@ -85,8 +85,8 @@ def probe(source: Path, output: Path | None, estimate: bool, as_json: bool, **va
     task = replace(read_settings(values), source=source, overwrite=True)
     models = create_models(values)
 
+    from osediff_video.sources.animation import is_single_image
     from osediff_video.workflow.batch.verdicts import Verdicts
-    from osediff_video.workflow.inspect.probe import is_single_image
 
     loading = {
         "model": task.model,

@@ -44,7 +44,7 @@ def is_one_image(values: Values) -> bool:
     if source is None or "at_s" in values or not (is_photo(source) and source.is_file()):
         return False
 
-    from osediff_video.workflow.inspect.probe import is_single_image
+    from osediff_video.sources.animation import is_single_image
 
     return is_single_image(source)
 

@@ -52,6 +52,7 @@ class AutoUpscaler(Upscaler):
     def with_options(self, options: UpscaleOptions) -> Upscaler:
         other = AutoUpscaler(self.candidates, options, any_factor=True)
         other.reload = self.reload
+        other.backend = self.backend
         return other.with_callbacks(self.report, self.progress)
 
     def for_factor(self, factor: float) -> Upscaler:

@@ -1,10 +1,11 @@
 """Define what every kind of model takes and returns. Imports no torch."""
 
 import copy
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import batched
+from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Protocol, Self, cast, overload, runtime_checkable
 
 from image_core.arrays.color import grey_as
@@ -24,6 +25,7 @@ from image_core.options.controls import Controls, choose_calibration, chosen_con
 from image_core.options.given import select_given
 from image_core.options.needs import LATENT
 from image_core.options.objections import judge_options, raise_refusal, require
+from image_core.options.spec import specs_of
 from image_core.options.upscale import MAX_STRENGTH, UpscaleOptions, with_defaults
 from image_core.upscalers.batch import Batch, Prediction, Request
 from image_core.upscalers.traits import ATTRIBUTES, Traits
@@ -70,6 +72,8 @@ class Upscaler(Traits):
     """The x1 model that the options name. `__call__` applies it; `predict` does not."""
     loaded_as: dict[str, Any] | None = None
     """The arguments of `load_upscaler` that give this model in another process."""
+    backend: Mapping[str, str] = MappingProxyType({})
+    """The device, precision and engine that `load_upscaler` was asked for."""
     reload: Callable[[UpscaleOptions], Upscaler] | None = None
     """Loads the same model with some options. It is pickled in place of the weights."""
     damage_sample: ImageArray | None = None
@@ -132,15 +136,34 @@ class Upscaler(Traits):
     @overload
     def __call__(self, images: Sequence[AnyArray], size: Size | None = None) -> list[AnyArray]: ...
     def __call__(self, images: Any, size: Size | None = None) -> Any:
-        """Upscale RGB images with the model alone, each by itself: no temporal filter, colour corrections or `faces`.
+        """Upscale RGB images with the model alone, each by itself.
 
         images: an array or a tensor, a batch, or a list of images of one size and type.
         size: height and width of the results, in place of the scale.
 
         Returns the same kind of object. Raises TypeError or ValueError for other images, or OutOfMemoryError.
+        A model that was loaded with colour corrections or `faces` raises ValueError: pass it to `upscale_image`.
         """
+        self.refuse_stages("a call of the model")
         check_argument("size", size, Sequence | None)
         return give_images(self.upscale_arrays(take_images(images, "images"), size), images)
+
+    def refuse_stages(self, work: str) -> None:
+        """Raise ValueError if an option is set that is applied around the model. work: what runs the model alone."""
+        for spec in specs_of(UpscaleOptions):
+            if spec.stage and getattr(self.options, spec.name) != spec.default:
+                raise ValueError(
+                    f"{spec.name} has no effect on {work}; load the model without it, or use "
+                    "upscale_image(image, model=model)"
+                )
+
+    def refuse_other_backend(self, device: str, precision: str, engine: str) -> None:
+        """Raise ValueError for an argument of `load_upscaler` that the model does not run with."""
+        is_there = not self.uses_vulkan and device in (self.planner.device, self.device_type)
+        asked = {"device": "auto" if is_there else device, "precision": precision, "engine": engine}
+        for name, value in asked.items():
+            if value not in ("auto", self.backend.get(name)):
+                raise ValueError(f"{name}={value!r} has no effect on a loaded model; choose it when you load the model")
 
     def upscale_arrays(self, images: Sequence[ImageArray], size: Size | None = None) -> list[ImageArray]:
         """Do as a call for arrays of code values. A result that was computed on CUDA stays there."""

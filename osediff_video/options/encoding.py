@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 
+from image_core.options.given import RemembersArguments
 from image_core.options.spec import ENCODING, check_options, documented, option
 
 DEFAULT_CRF = {"libx264": 16, "libx265": 16, "libsvtav1": 20, "libvpx-vp9": 20}
@@ -50,7 +51,7 @@ ALPHA_CODEC = {".mov": "prores_ks", ".mkv": "ffv1", ".webm": "libvpx-vp9"}
 
 @documented
 @dataclass(frozen=True)
-class Encoding:
+class Encoding(RemembersArguments):
     """Hold the settings for encoding the result.
 
     Hardware encoders write H.264, or HEVC for HDR, more than 8 bits or 4096 pixels. In WebM the default codec is VP9,

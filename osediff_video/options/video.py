@@ -9,6 +9,7 @@ from typing import Literal
 
 from image_core.options import needs
 from image_core.options.arguments import AnyPath, Converted
+from image_core.options.given import RemembersArguments
 from image_core.options.spec import (
     ENCODING,
     OUTPUT,
@@ -52,7 +53,7 @@ WRITE_MAPS = ("upscale", "plan")
 
 @documented
 @dataclass(frozen=True)
-class VideoOptions:
+class VideoOptions(RemembersArguments):
     """Hold the input and temporal settings of a video. Raises ValueError for a value out of range.
 
     from_preset: name of the bundled preset that these settings are based on. An unfinished job still resumes if an

@@ -13,7 +13,9 @@ from PIL.PngImagePlugin import PngImageFile
 
 from image_core.errors import MediaError
 from image_core.storage.reading import open_input
+from osediff_video.files.suffixes import is_photo
 from osediff_video.images.hdr_stills import stated_color
+from osediff_video.sources.kinds import kind_of
 from osediff_video.types import MILLISECOND, Bookmark, Faults, Frame, VideoInfo
 
 UNREADABLE = (OSError, ValueError, EOFError, UnidentifiedImageError, Image.DecompressionBombError)
@@ -38,6 +40,11 @@ def is_animated_image(path: Path) -> bool:
     with suppress(*UNREADABLE, SyntaxError), open_input(path) as file, PngImageFile(file) as image:
         return bool(image.is_animated)
     return False
+
+
+def is_single_image(source: Path) -> bool:
+    """Return whether a path is one image, as the command `image` takes it, and not an animation or numbered frames."""
+    return source.is_file() and (is_photo(source) or kind_of(source) == "image") and not is_animated_image(source)
 
 
 class AnimationSource:

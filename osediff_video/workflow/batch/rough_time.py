@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from image_core.arrays.placement import to_host
 from image_core.device.processor import default_threads
 from image_core.errors import MediaError
 from image_core.images import factor_between, scaled_size
@@ -145,9 +146,9 @@ class Estimator:
             side = round(LARGE_TRIAL_PX / factor) if model.generative and not model.is_on_gpu else TRIAL_PX
             image = np.random.default_rng(0).integers(100, 130, (side, side, 3), np.uint8)
             size = scaled_size(side, side, factor)
-            model([image], size)  # the first call prepares the network
+            to_host(model.upscale_arrays([image], size)[0])  # the first call prepares the network
             started = self.clock()
-            model([image], size)
+            to_host(model.upscale_arrays([image], size)[0])
             self.pixel_s[key] = (self.clock() - started) / side**2
         return self.pixel_s[key]
 

@@ -26,8 +26,8 @@ from image_core.options.upscale import Engine, Precision, UpscaleOptions
 from image_core.storage.files import sha256
 from image_core.storage.reading import read_input
 from image_core.storage.sealed import read_sealed
+from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.clips import ClipUpscaler
-from osediff_video.api import load_upscaler
 from osediff_video.job.folder import job_folder
 from osediff_video.job.manifest import Manifest, build_manifest, describe_computation
 from osediff_video.job.ownership import OUR_NAME

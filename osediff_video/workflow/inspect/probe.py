@@ -14,7 +14,6 @@ from image_core.options.arguments import AnyPath, check_arguments
 from image_core.options.upscale import UpscaleOptions
 from osediff_video.api.folders import refuse_clips
 from osediff_video.api.loading import as_path, complete_options, leaves_scale_open
-from osediff_video.files.suffixes import is_photo
 from osediff_video.files.target import check_image_target, default_image_target, default_target, result_name
 from osediff_video.images.conversion import flatten_picture
 from osediff_video.images.image_file import read_image
@@ -27,8 +26,7 @@ from osediff_video.planning.order import Order
 from osediff_video.planning.output_format import output_size, square_size
 from osediff_video.planning.plan import VideoPlan, deciding_factor, plan_video
 from osediff_video.planning.resolve import ResolvedJob, resolve_job
-from osediff_video.sources.animation import is_animated_image
-from osediff_video.sources.kinds import kind_of
+from osediff_video.sources.animation import is_single_image
 from osediff_video.sources.names import resolved_label
 from osediff_video.sources.open import open_source
 from osediff_video.sources.still_image import read_source_image
@@ -57,11 +55,6 @@ class ImagePlan:
     bit_depth: int
     alpha: bool
     notes: tuple[str, ...]
-
-
-def is_single_image(source: Path) -> bool:
-    """Return whether a path is one image, as the command `image` takes it, and not an animation or numbered frames."""
-    return source.is_file() and (is_photo(source) or kind_of(source) == "image") and not is_animated_image(source)
 
 
 @check_arguments

@@ -15,8 +15,8 @@ from image_core.options.arguments import AnyPath, check_arguments
 from image_core.options.needs import LATENT
 from image_core.options.objections import require
 from image_core.options.upscale import MAX_SCALE, UpscaleOptions, check_range
+from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import Request, Upscaler
-from osediff_video.api import load_upscaler
 from osediff_video.api.loading import as_path
 from osediff_video.files.privacy import find_guards
 from osediff_video.files.target import check_image_target
@@ -29,12 +29,13 @@ from osediff_video.options.parsing import parse_crop, to_fraction
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.output_format import square_size
 from osediff_video.planning.resolve import resolve_job
+from osediff_video.sources.animation import is_single_image
 from osediff_video.sources.aspect import with_aspect
 from osediff_video.sources.open import open_source
 from osediff_video.sources.sampling import find_sampling
 from osediff_video.stages.deinterlace import Deinterlace
 from osediff_video.types import Frame, VideoInfo
-from osediff_video.workflow.inspect.probe import LONGEST_FRAME_S, is_single_image
+from osediff_video.workflow.inspect.probe import LONGEST_FRAME_S
 from osediff_video.workflow.preview.multi_frame import fuse_burst
 
 EACH_WAY = 7
@@ -139,6 +140,7 @@ def load_generator(model: AnyPath | Upscaler, scale: float, report: Callable[[st
     options = UpscaleOptions(scale)
     require(resolve_job(model, options, factor=math.inf).capabilities, LATENT, "--model for a still")
     loaded = model if isinstance(model, Upscaler) else load_upscaler(model, options, report=report)
+    loaded.refuse_stages("a still")
     return loaded.for_factor(math.inf)
 
 

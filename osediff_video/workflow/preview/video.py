@@ -8,6 +8,7 @@ from fractions import Fraction
 from pathlib import Path
 from typing import NamedTuple
 
+from image_core.arrays.placement import to_host
 from image_core.images import ImageArray, resize_bicubic
 from image_core.options.arguments import AnyPath, check_arguments
 from image_core.options.upscale import Precision, UpscaleOptions
@@ -38,11 +39,11 @@ from osediff_video.planning.default_size import fit_factor
 from osediff_video.planning.order import Order
 from osediff_video.planning.output_format import output_size
 from osediff_video.planning.plan import VideoPlan
+from osediff_video.sources.animation import is_single_image
 from osediff_video.sources.open import open_source
 from osediff_video.sources.still_image import read_source_image
 from osediff_video.types.progress import ActivityReports, Progress, reporting_activity
 from osediff_video.warmup import filter_image
-from osediff_video.workflow.inspect.probe import is_single_image
 from osediff_video.workflow.preview.browser_clip import VIEW, plan_playable, without_stages
 from osediff_video.workflow.preview.sample import PlannedSample, Sample, make_sample, plan_sample, run_sample
 from osediff_video.workflow.preview.side_job import run_side_job
@@ -234,6 +235,6 @@ def upscale_crop(upscaler: Upscaler, crop: ImageArray, size: tuple[int, int]) ->
     usual = upscaler.progress
     upscaler.progress = lambda share: activity.set(f"upscaling the image ({share:.0%})")
     try:
-        return upscaler([crop], size)[0]
+        return to_host(upscaler.upscale_arrays([crop], size)[0])
     finally:
         upscaler.progress = usual
