@@ -304,6 +304,8 @@ class VideoOptions(RemembersArguments):
         for name in ("start_s", "end_s", "fps"):
             if isinstance(value := getattr(self, name), float) and math.isfinite(value):
                 object.__setattr__(self, name, to_fraction(value))
+        if isinstance(self.fps, int):  # a time base is 1 / fps
+            object.__setattr__(self, "fps", Fraction(self.fps))
         if self.fuse and (self.temporal == "off" or self.realtime):
             raise ValueError("fuse needs the optical flow of the temporal blend, and more time than realtime has")
         if self.detail_every not in (None, 1) and not self.can_carry_detail:
