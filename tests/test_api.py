@@ -138,8 +138,8 @@ def test_the_library_refuses_what_the_command_refuses(tmp_path, lite):
 
 
 def test_a_frame_unlike_the_first_is_named():
-    frames = [sample_image(0, 16, 24), sample_image(1, 16, 24), sample_image(2, 16, 32)]
-    with pytest.raises(MediaError, match="frame 2: is 32 x 16"):
+    frames = [sample_image(0, 16, 24), sample_image(1, 16, 24), sample_image(2, 16, 24)[..., 0]]
+    with pytest.raises(MediaError, match="frame 2: is uint8 grey"):
         list(upscale_frames(frames, model=PlainResize(2.0), video=VideoOptions(temporal="off")))
 
 
@@ -164,11 +164,9 @@ def test_frames_from_a_reused_buffer_stay_apart():
 
 
 @pytest.mark.integration
-def test_videos_and_frames_take_a_size_and_frames_warn_of_deinterlacing(tmp_path):
+def test_videos_and_frames_take_a_size(tmp_path):
     source = write_video(tmp_path / "in.mp4", [0, 512], size=(16, 24))
     result = osediff_video.upscale(source, model="none", size="72x48")
     assert osediff_video.read_frame(result.target).shape == (48, 72, 3)
-    video = osediff_video.VideoOptions(deinterlace="fields")
-    with pytest.warns(UserWarning, match="deinterlace"):
-        (frame,) = osediff_video.upscale_frames([np.zeros((16, 24, 3), np.uint8)], model="none", video=video, size="48")
+    (frame,) = osediff_video.upscale_frames([np.zeros((16, 24, 3), np.uint8)], model="none", size="48")
     assert frame.shape == (48, 72, 3)

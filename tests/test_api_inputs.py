@@ -1,11 +1,11 @@
 """Python takes what its users hold: PIL images, grey and RGBA arrays, presets and folders."""
 
-import logging
 import pickle
 from pathlib import Path
 
 import numpy as np
 import pytest
+import torch
 from PIL import Image, ImageCms
 
 from osediff_video import (
@@ -111,31 +111,63 @@ def test_the_alpha_of_frames_is_upscaled(model):
 
 
 @pytest.mark.parametrize(
-    ("arguments", "width", "is_noted"),
+    ("arguments", "width"),
     [
-        ({"options": UpscaleOptions(denoise=0.3)}, 96, True),
-        ({"options": UpscaleOptions(4.0)}, 96, False),
-        ({"options": UpscaleOptions(), "scale": 2}, 48, False),
-        ({"options": UpscaleOptions(), "size": 32}, 48, False),
-        ({"options": UpscaleOptions(), "model": "lite"}, 96, False),
-        ({}, 48, False),
+        ({"options": UpscaleOptions(denoise=0.3)}, 48),
+        ({"options": pickle.loads(pickle.dumps(UpscaleOptions(denoise=0.3)))}, 48),
+        ({"options": UpscaleOptions(4.0)}, 96),
+        ({"options": UpscaleOptions(), "scale": 3}, 72),
+        ({"options": UpscaleOptions(), "size": 48}, 72),
+        ({"options": UpscaleOptions(), "model": "lite"}, 96),
     ],
 )
-def test_a_default_scale_that_overrides_the_models_is_noted(arguments, width, is_noted):
-    said = []
-    result = upscale_image(RGB, **{"model": "fast", "report": said.append} | arguments)
-    assert result.shape[1] == width
-    assert sum("UpscaleOptions(scale=2)" in line for line in said) == is_noted
+def test_the_scale_is_the_models_unless_it_is_set(arguments, width):
+    assert upscale_image(RGB, **{"model": "fast"} | arguments).shape[1] == width
 
 
 @pytest.mark.integration
-def test_without_report_that_note_is_logged(clip, caplog):
-    logging.disable(logging.NOTSET)  # a command in an earlier test may have hidden warnings
+def test_every_function_takes_the_models_scale(clip):
     arguments = {"model": "fast", "options": UpscaleOptions(denoise=0.3)}
-    load_upscaler(**arguments)
-    upscale_frames([RGB], **arguments)
-    assert upscale(clip, **arguments).target.name == "in_x4.mkv"
-    assert caplog.text.count("UpscaleOptions(scale=2)") == 3
+    assert load_upscaler(**arguments)(RGB).shape[1] == 48
+    assert next(upscale_frames([RGB], **arguments)).shape[1] == 48
+    assert probe(clip, **arguments).target.name == upscale(clip, **arguments).target.name == "in_x2.mkv"
+
+
+def test_a_scale_beside_a_size_is_refused(model):
+    with pytest.raises(ValueError, match="scale has no effect"):
+        upscale_image(RGB, model=model, scale=2, size=48)
+
+
+@pytest.mark.parametrize("backend", [{"device": "cuda"}, {"precision": "bf16"}, {"engine": "torch"}])
+def test_a_loaded_model_refuses_another_backend(model, clip, backend):
+    for function, source in ((upscale_image, RGB), (upscale_frames, [RGB]), (upscale, clip)):
+        with pytest.raises(ValueError, match=f"{next(iter(backend))}=.* loaded model"):
+            function(source, model=model, **backend)
+
+
+def test_a_loaded_model_takes_the_backend_that_it_runs_with():
+    model = load_upscaler(options=UpscaleOptions(2), device="cpu", precision="fp32").with_changes(UpscaleOptions(3))
+    assert upscale_image(RGB, model=model, device=torch.device("cpu"), precision="fp32").shape[1] == 72
+
+
+@pytest.mark.integration
+def test_a_default_that_is_named_overrides_a_preset(model):
+    Path("own.toml").write_text("[image]\nsaturation = 0\n[video]\nrotate = 90")
+    assert next(upscale_frames([RGB], model=model, preset="own.toml")).shape == (48, 32, 3)
+    named = {"options": UpscaleOptions(saturation=1.0), "video": VideoOptions(rotate=None)}
+    for own in (model, "fast"):
+        [result] = upscale_frames([RGB], model=own, preset="own.toml", **named)
+        assert np.array_equal(result, *upscale_frames([RGB], model=own))
+
+
+def test_upscale_takes_a_single_image_as_upscale_image_does(model):
+    Image.fromarray(ARRAYS["RGBA"]).save("in.png")
+    seen = []
+    result = upscale("in.png", model=model, video=VideoOptions(rotate=90), progress=seen.append)
+    assert (result.target.name, result.frames, result.width, result.height) == ("in_x2.png", 1, 32, 48)
+    assert result.model == model.name and result.complete and seen[-1].frames == seen[-1].total == 1
+    assert result.target.read_bytes() == upscale_image("in.png", "other.png", model=model, rotate=90).read_bytes()
+    assert upscale("in.png", "other.png", model=model, video=VideoOptions(rotate=90)).already_finished
 
 
 @pytest.mark.integration

@@ -5,6 +5,7 @@ import json
 import subprocess
 import sys
 from fractions import Fraction
+from functools import partial
 
 import av
 import numpy as np
@@ -18,8 +19,10 @@ from osediff_video import (
     MediaError,
     OSEDiffPipeline,
     OutputError,
+    UpscaleOptions,
     VideoOptions,
     load_upscaler,
+    read_frame,
     upscale,
     upscale_frames,
     upscale_image,
@@ -80,7 +83,7 @@ def test_tensors_of_grey_and_with_alpha_give_the_pixels_of_arrays(model, channel
         (TENSORS.int() * 257, "0 to 255"),
         (TENSORS > 0, "bool"),
         (TENSORS * float("nan"), "NaN"),
-        (torch.from_numpy(ARRAYS), "H, W"),
+        (torch.zeros(3, 16, 24, 5), "H, W"),
         (TENSORS[0, 0], "H, W"),
         (TENSORS[:0], "batch|shape"),
     ],
@@ -90,6 +93,16 @@ def test_other_tensors_are_refused_with_what_is_expected(model, held, words):
         upscale_image(held, model=model)
     with pytest.raises(ValueError, match=words):
         model(held)
+
+
+@pytest.mark.integration
+def test_tensors_with_their_channels_last_come_back_so(model):
+    batch = TENSORS / 255
+    for call in (model, partial(upscale_image, model=model), partial(upscale_frames, model=model)):
+        assert torch.equal(call(batch.movedim(1, -1)), call(batch).movedim(1, -1))
+        assert torch.equal(call(batch[0].movedim(0, -1)), call(batch[0]).movedim(0, -1))
+    assert upscale_image(torch.rand(16, 24, 4), model=model).shape == (32, 48, 4)
+    assert upscale_image(torch.rand(3, 24, 3), model=model).shape == (3, 48, 6)  # either is possible
 
 
 @pytest.mark.integration
@@ -161,6 +174,54 @@ def test_frames_of_pyav_keep_their_format_and_time(model, pix_fmt):
         assert np.abs(reduced - frame.to_ndarray(format="rgb24")).mean() < 6
 
 
+def decode(path):
+    with av.open(path) as container:
+        return list(container.decode(video=0))
+
+
+def show(frame):
+    return frame.to_ndarray(format="rgb24", src_colorspace=frame.colorspace, src_color_range=frame.color_range) * 1.0
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("turn", "pix_fmt", "settings"),
+    [
+        ({"degrees": 90}, "yuv420p", {}),
+        ({"degrees": 270}, "yuv422p", {"crop": "12x20+2+2"}),
+        ({"degrees": 180, "hflip": True}, "bgr0", {"rotate": 90}),
+        ({"degrees": 0}, "yuv420p", {"input_range": "full", "input_matrix": "bt709"}),
+    ],
+)
+def test_frames_of_pyav_are_read_as_their_file_is(turn, pix_fmt, settings, tmp_path):
+    source = tmp_path / "in.mkv"
+    with av.open(source, "w") as container:
+        stream = container.add_stream("ffv1", 25, width=24, height=16, pix_fmt=pix_fmt)
+        stream.set_display_rotation(**turn)
+        container.mux([*stream.encode(av.VideoFrame.from_ndarray(ARRAYS[0])), *stream.encode()])
+    arguments = {"model": "none", "scale": 1, "video": VideoOptions(**settings)}
+    expected = read_frame(upscale(source, tmp_path / "out.mkv", encoding=Encoding("ffv1"), **arguments).target)
+    [result] = upscale_frames(decode(source), **arguments)
+    assert result.rotation == 0 and np.abs(show(result) - expected).mean() < 3
+    if not settings:
+        assert np.abs(show(upscale_image(*decode(source), model="none", scale=1)) - expected).mean() < 3
+
+
+def test_hdr_frames_refuse_the_corrections_that_hdr_files_refuse():
+    frame = make_av_frames("yuv420p10le")[0]
+    frame.color_trc = 16
+    for function, source in ((upscale_image, frame), (upscale_frames, [frame])):
+        with pytest.raises(MediaError, match="HDR"):
+            function(source, model="none", options=UpscaleOptions(brightness=1))
+
+
+@pytest.mark.integration
+def test_slow_motion_stretches_the_times_of_frames():
+    frames = make_av_frames("yuv420p", (9000, 12000, 15000))
+    slowed = upscale_frames(frames, model="none", video=VideoOptions(slow_motion=2))
+    assert [frame.pts * frame.time_base for frame in slowed] == [Fraction(3 + step, 30) for step in range(6)]
+
+
 @pytest.mark.integration
 def test_float_frames_of_pyav_stay_floats(model):
     assert [frame.format.name for frame in upscale_frames(make_av_frames("gbrpf32le"), model=model)] == [
@@ -186,8 +247,6 @@ def test_what_would_be_misread_is_named(model):
         model([ARRAYS[0], ARRAYS[1, :8]])
     with pytest.raises(TypeError, match="upscale_image"):
         upscale_frames(ARRAYS[0], model=model)
-    with pytest.warns(UserWarning, match="start_s"):
-        upscale_frames(ARRAYS, model=model, video=VideoOptions(start_s=1))
 
 
 @pytest.mark.integration
@@ -219,6 +278,18 @@ def test_what_bytes_lack_or_would_lose_is_named(model):
     Image.fromarray(ARRAYS[0]).save(pages, "TIFF", append_images=[Image.fromarray(ARRAYS[1])])
     with pytest.raises(OutputError, match="first page"):
         upscale_image(pages.getvalue(), model=model, strict=True)
+
+
+@pytest.mark.parametrize("kind", ["GIF", "PNG", "WEBP", "AVIF"])
+def test_the_lost_frames_of_an_animation_are_named_and_refused_by_strict(model, kind):
+    file = io.BytesIO()
+    Image.fromarray(ARRAYS[0]).save(file, kind, save_all=True, append_images=[Image.fromarray(ARRAYS[1])])
+    for source in (file.getvalue(), Image.open(file)):
+        said = []
+        upscale_image(source, model=model, report=said.append)
+        assert any("pass a path" in line for line in said)
+        with pytest.raises(OutputError, match="frame"):
+            upscale_image(source, model=model, strict=True)
 
 
 @pytest.mark.integration

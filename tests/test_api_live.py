@@ -2,8 +2,10 @@
 
 import threading
 from collections.abc import Iterator
+from fractions import Fraction
 from unittest.mock import patch
 
+import av
 import cv2
 import numpy as np
 import pytest
@@ -11,6 +13,7 @@ import pytest
 from osediff_video import MediaError, Stage, UpscaleOptions, VideoOptions, load_upscaler, upscale_frames
 from osediff_video.prefetch import look_ahead
 from tests.support.devices import CHAINS, load_chain, write_inputs
+from tests.support.media_files import sample_image
 
 pytestmark = pytest.mark.integration
 
@@ -135,7 +138,7 @@ def test_all_received_frames_come_out_before_the_error_of_the_source(bound, erro
         yield from frames
         if error:
             raise error
-        yield frames[0][:8]
+        yield frames[0][..., 0]
 
     results = []
     with pytest.raises(ConnectionError if error else MediaError) as caught:
@@ -182,3 +185,39 @@ def test_a_bounded_source_is_read_in_the_callers_thread_and_not_after_close():
 def test_a_wrong_bound_is_named(bound, error):
     with pytest.raises(error, match=r"^max_delay_frames"):
         upscale_frames(make_pan(1), max_delay_frames=bound)
+
+
+def draw_card(height, width):
+    """Return the same smooth picture at any size."""
+    down, across = np.meshgrid((np.arange(height) + 0.5) / height, (np.arange(width) + 0.5) / width, indexing="ij")
+    return np.dstack([40 + 180 * down, 40 + 180 * across, 128 + 60 * np.sin(9 * across)]).astype(np.uint8)
+
+
+@pytest.mark.parametrize("delay", [0, None])
+@pytest.mark.parametrize("settings", [{}, {"crop": "16x24+8+12", "rotate": 90}])
+def test_a_source_may_change_its_size(delay, settings):
+    sizes = [(32, 48), (32, 48), (24, 36), (64, 96), (200, 300), (32, 48)]
+    frames = [av.VideoFrame.from_ndarray(draw_card(*size)).reformat(format="yuv420p") for size in sizes]
+    for number, frame in enumerate(frames):
+        frame.time_base = Fraction(1, 25)
+        frame.pts = 100 + number
+    results = list(upscale_frames(frames, model="fast", video=VideoOptions(**settings), max_delay_frames=delay))
+    assert [frame.pts for frame in results] == [frame.pts for frame in frames]
+    pictures = np.stack([frame.to_ndarray(format="rgb24") for frame in results]).astype(float)
+    assert np.abs(pictures - pictures[0]).mean((1, 2, 3)).max() < 3
+
+
+def test_a_source_that_grows_keeps_its_detail_and_another_shape_gets_bars():
+    sharp = sample_image(0, 64, 96)
+    frames = [draw_card(16, 24), sharp, np.full((64, 32, 3), 200, np.uint8)]
+    _, grown, turned = upscale_frames(frames, model="none", size="96x64")
+    assert np.array_equal(grown, sharp)
+    assert (turned[:, 32:64] == 200).all() and not turned[:, :32].any() and not turned[:, 64:].any()
+    with pytest.raises(MediaError, match="frame 1: the size changes"):
+        list(upscale_frames(frames, model="none", video=VideoOptions(strict=True)))
+
+
+def test_batches_of_several_sizes_keep_their_frames():
+    batches = [np.stack([draw_card(*size)] * count) for size, count in [((16, 24), 2), ((12, 18), 3), ((12, 18), 1)]]
+    results = upscale_frames(batches, model="none", scale=2, video=VideoOptions(interpolate="2x"))
+    assert [batch.shape for batch in results] == [(count, 32, 48, 3) for count in (4, 6, 2)]

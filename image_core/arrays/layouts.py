@@ -1,6 +1,7 @@
 """Convert between the arrays and tensors that callers hold and the images that models read. Imports no torch.
 
-An array is (H, W, C) and a tensor (C, H, W); a batch has one more axis in front. Floats are 0 to 1.
+An array is (H, W, C). A tensor is (C, H, W), or (H, W, C) where it can only be that. A batch has one more axis in
+front. Floats are 0 to 1.
 """
 
 from collections.abc import Sequence
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
 
 AnyArray = TypeVar("AnyArray", NDArray[Any], "Tensor")
 
+MAX_CHANNELS = 4
 RANGE_TOLERANCE = 1e-3
 """By which rounding may have taken floats outside 0 to 1."""
 
@@ -32,6 +34,15 @@ def is_array(held: object) -> bool:
     return isinstance(held, np.ndarray) or is_tensor(held)
 
 
+def has_channels_first(held: Array) -> bool:
+    return is_tensor(held) and not held.shape[-3] > MAX_CHANNELS >= held.shape[-1]
+
+
+def count_channels(held: Array) -> int:
+    """Return the number of channels of an image or a batch."""
+    return int(held.shape[-3 if has_channels_first(held) else -1])
+
+
 def take_images(held: Any, name: str) -> list[ImageArray]:
     """Return an RGB image, a batch or a list as arrays. name: what errors call it. Raises TypeError or ValueError."""
     if isinstance(held, Sequence) and not isinstance(held, str):
@@ -43,9 +54,9 @@ def take_images(held: Any, name: str) -> list[ImageArray]:
         return arrays
     if not is_array(held):
         raise TypeError(f"{name}: expected an array, a tensor or a list of them, got a {type(held).__name__}")
-    if held.ndim not in (3, 4) or held.shape[-3 if is_tensor(held) else -1] != 3 or 0 in held.shape:
-        expected = "a tensor (3, H, W) or (N, 3, H, W)" if is_tensor(held) else "an array (H, W, 3) or (N, H, W, 3)"
-        raise ValueError(f"{name}: expected {expected}, got the shape {tuple(held.shape)}")
+    if held.ndim not in (3, 4) or count_channels(held) != 3 or 0 in held.shape:
+        expected = "a tensor (3, H, W) or (H, W, 3)" if is_tensor(held) else "an array (H, W, 3), channels last"
+        raise ValueError(f"{name}: expected {expected}, or a batch of such, got the shape {tuple(held.shape)}")
     return [np.ascontiguousarray(take_samples(image, name)) for image in (held if held.ndim == 4 else [held])]
 
 
@@ -60,7 +71,7 @@ def give_images(images: Sequence[ImageArray], like: Any) -> Any:
 def take_samples(image: Array, name: str) -> NDArray[Any]:
     """Return an image as (H, W, C) of uint8 or uint16 on the host, which may be a view. Raises ValueError."""
     if is_tensor(image):
-        image = image.detach().permute(1, 2, 0)
+        image = image.detach().permute(1, 2, 0) if has_channels_first(image) else image.detach()
         image = image.float() if image.is_floating_point() else image  # NumPy has no bfloat16
         image = image.numpy() if image.is_cpu else to_host(image)
     if image.dtype.type in (np.uint8, np.uint16):
@@ -91,4 +102,5 @@ def give_samples(image: ImageArray, like: Array) -> Array:
     if not is_tensor(like):
         return values.astype(like.dtype, copy=False)
     values = values if is_tensor(values) else get_namespace(like).from_numpy(np.require(values, requirements="W"))
-    return values.to(like.device, like.dtype).permute(2, 0, 1)
+    values = values.to(like.device, like.dtype)
+    return values.permute(2, 0, 1) if has_channels_first(like) else values

@@ -3,6 +3,7 @@
 from dataclasses import replace
 from typing import Any
 
+from image_core.options.given import select_given
 from image_core.options.upscale import UpscaleOptions
 
 FIXED_AT_LOAD = "prefilter", "lora_scale", "tiny_decoder", "prompt_mode", "compile"
@@ -15,6 +16,5 @@ def has_default_scale(options: UpscaleOptions) -> bool:
 
 
 def override[Options: Any](base: Options, own: Options) -> Options:
-    """Return `base` with the fields of `own` that are not at their default."""
-    default = vars(type(own)())
-    return replace(base, **{name: value for name, value in vars(own).items() if value != default[name]})
+    """Return `base` with the fields that are set in `own`."""
+    return replace(base, **select_given(own))

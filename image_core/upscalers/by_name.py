@@ -56,10 +56,12 @@ def load_upscaler(
 
     def make_reloadable(upscaler: Upscaler, source: AnyPath | TorchModel | PipelineModel) -> Upscaler:
         upscaler.reload = partial(load_upscaler, source, device=device, precision=precision, engine=engine)
+        upscaler.backend = {"device": device, "precision": precision, "engine": engine}
         return upscaler
 
     if isinstance(model, PipelineModel):
         own = model.make_upscaler().with_callbacks(report)
+        own.refuse_other_backend(device, precision, engine)
         return make_reloadable(own if options is None else own.with_changes(options), model)
     if isinstance(model, TorchModel):
         from image_core.upscalers.torch_module import ModuleUpscaler

@@ -9,6 +9,6 @@ from osediff_video.api.video import upscale
 if TYPE_CHECKING:  # which keeps its typed arguments
     from image_core.upscalers.by_name import load_upscaler
 else:
-    from osediff_video.api.loading import load_with_note as load_upscaler
+    from osediff_video.api.call import load_public as load_upscaler
 
 __all__ = ["load_upscaler", "upscale", "upscale_frames", "upscale_image"]

@@ -13,7 +13,7 @@ from PIL import Image
 from image_core.arrays.placement import Device, get_device, stack
 from image_core.errors import MediaError
 from image_core.images import factor_between
-from image_core.options.upscale import AsPublished
+from image_core.options.upscale import AsPublished, UpscaleOptions
 from image_core.reporting.remarks import add_prefix
 from image_core.upscalers.interface import Size, Upscaler
 from osediff_video.chain import list_image_stages
@@ -22,6 +22,7 @@ from osediff_video.images.image_file import ImageFile
 from osediff_video.job.log import log_plan
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.output_format import output_size
+from osediff_video.planning.source import refuse_hdr
 from osediff_video.sources.av_frames import AvFormat, Time
 from osediff_video.sources.still_image import frame_image
 from osediff_video.stage import Stage
@@ -43,7 +44,7 @@ class HeldImageJob:
     """Hold the arguments of `upscale_image`. load_model: as in `run_image`. count_image: is told when one begins."""
 
     load_model: Callable[[Size, Size], Upscaler]
-    scale: float
+    settings: UpscaleOptions
     options: VideoOptions
     as_published: AsPublished | None
     stages: Sequence[Stage]
@@ -73,12 +74,17 @@ class HeldImageJob:
         for number, image in enumerate(images):
             self.count_image(number, len(images))
             file = frame_image(take_image(image, NAME), self.options, NAME)
+            if self.options.strict:
+                from osediff_video.images.restore import check_nothing_is_lost
+
+                check_nothing_is_lost(file, Path("result.png"), self.as_published is not None)
             model = model or self.prepare_model(file)
             results.append(give_image(self.restore(model, file, find_gpu(image)), image))
         return results
 
     def upscale_av_frame(self, source: VideoFrame) -> VideoFrame:
         form = AvFormat(source)
+        refuse_hdr(NAME, form.color, self.settings, None)
         frame = form.take(source)
         file = frame_image(ImageFile(frame.image, frame.alpha), self.options, NAME)
         result = self.restore(self.prepare_model(file), file)
@@ -99,7 +105,7 @@ class HeldImageJob:
         return encode_result(result, target.suffix)
 
     def choose_size(self, file: ImageFile) -> Size:
-        return output_size(file.image.shape[0], file.image.shape[1], self.scale, self.options.size)
+        return output_size(file.image.shape[0], file.image.shape[1], self.settings.scale, self.options.size)
 
     def prepare_model(self, file: ImageFile) -> Upscaler:
         source_size = file.image.shape[0], file.image.shape[1]

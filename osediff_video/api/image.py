@@ -3,9 +3,10 @@
 import io
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from os import PathLike
 from pathlib import Path
-from typing import Any, BinaryIO, TypedDict, Unpack, overload
+from typing import TYPE_CHECKING, Any, BinaryIO, TypedDict, Unpack, overload
 
 from av import VideoFrame
 from PIL import Image
@@ -17,25 +18,21 @@ from image_core.options.upscale import AsPublished, Engine, Precision, UpscaleOp
 from image_core.reporting.callbacks import passing_errors
 from image_core.reporting.remarks import add_prefix
 from image_core.upscalers.interface import Size, Upscaler
+from osediff_video.api.call import Call, prepare_call
 from osediff_video.api.errors import naming_arguments
 from osediff_video.api.held import Encoded, Held, HeldImageJob
-from osediff_video.api.loading import (
-    Backend,
-    Model,
-    adopt_module,
-    as_path,
-    choose_report,
-    complete_options,
-    load_for_job,
-    note_default_scale,
-)
-from osediff_video.api.presets import Arguments, apply_preset
+from osediff_video.api.loading import Backend, Model, as_path
+from osediff_video.api.no_effect import OF_IMAGES
+from osediff_video.api.presets import Arguments
 from osediff_video.files.target import default_image_target
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.order import Order
 from osediff_video.sources.names import resolved_label
 from osediff_video.stage import Stage, checked_stages
+
+if TYPE_CHECKING:
+    from osediff_video.run.image import ImageResult
 
 MODEL_SHARE = 0.95
 """Of the progress of an image. The rest is for what follows the model."""
@@ -79,6 +76,42 @@ class ImageProgress:
     def __call__(self, share: float) -> None:
         self.reached = max(self.reached, (self.number + MODEL_SHARE * share) / self.count)
         self.progress(self.reached)
+
+
+@dataclass
+class ImageCall:
+    """Load the model for an image, and remember what was chosen."""
+
+    call: Call
+    stages: tuple[Stage, ...]
+    as_published: AsPublished | None
+    progress: ImageProgress | None
+    result_size: Size = (0, 0)
+    model_name: str = ""
+
+    def load_model(self, source_size: Size, result_size: Size, source: Path | None = None) -> Upscaler:
+        call = self.call
+        factor = factor_between(source_size, result_size)
+        is_published = self.as_published is not None
+        is_sized = bool(call.video.size)
+        model = call.load_model(factor, is_video=False, any_factor=is_sized, as_published=is_published, source=source)
+        self.result_size = result_size
+        self.model_name = model.name if is_published else model.for_factor(factor).name
+        return model.with_callbacks(call.report, self.progress) if self.progress else model
+
+    def upscale_file(self, source: Path, target: AnyPath | None, overwrite: bool) -> tuple[Path, "ImageResult"]:
+        """Return the path of the result, and what was made."""
+        from osediff_video.run.image import run_image  # videos do not need it
+
+        video = self.call.video
+        scale = self.call.options.scale
+        if target is None:
+            output = default_image_target(source, resolved_label(source, video.size or f"x{scale:g}", video))
+        else:
+            output = as_path(target, "target")
+        order = Order(source, output, scale, options=video, overwrite=overwrite, stages=self.stages)
+        order = replace(order, keeps_private=target is None)
+        return output, run_image(order, partial(self.load_model, source=source), self.as_published)
 
 
 @overload
@@ -130,47 +163,36 @@ def upscale_image(
     Alpha, ICC profile, metadata and 16 bits are kept where the result can hold them.
     """
     check_source(source, target)
-    backend = Backend(device, precision, engine).beside(source)
-    tell = choose_report(model, report)
-    model, options = adopt_module(model, options, backend, tell)
-    video = VideoOptions(size=size, record=record, strict=strict, rotate=rotate, crop=crop)
-    if preset is not None:
-        model, options, applied, _ = apply_preset(preset, Arguments(model, options, video, Encoding()), scale)
-        video = replace(
-            video, size=applied.size, rotate=applied.rotate, crop=applied.crop, from_preset=applied.from_preset
-        )
-    elif scale is None and size is None:
-        note_default_scale(model, options, report)
-    settings = complete_options(model, scale, options)
+    named: dict[str, Any] = {"record": record, "strict": strict, "rotate": rotate, "crop": crop}
+    video = replace(VideoOptions(), **named)  # a copy, whose defaults leave the preset's values alone
+    given = Arguments(model, options, video, Encoding())
+    call = prepare_call(given, scale, size, preset, Backend(device, precision, engine), report, beside=source)
+    call = replace(call, video=select_image_options(call.video))
     stages = checked_stages(stages)
     if as_published is not None:
-        check_published(as_published, settings, stages, video.size)
-    origin = as_path(source, "source") if isinstance(source, str | PathLike) else None
+        check_published(as_published, call.options, stages, call.video.size)
 
     with passing_errors(progress or (lambda _: None)) as advance:
         passes = ImageProgress(advance)
-
-        def load_model(source_size: Size, result_size: Size) -> Upscaler:
-            factor = factor_between(source_size, result_size)
-            is_published = as_published is not None
-            loaded = load_for_job(model, settings, None, factor, backend, tell, bool(video.size), is_published, origin)
-            return loaded.with_callbacks(tell, passes) if progress else loaded
-
+        work = ImageCall(call, stages, as_published, passes if progress else None)
         advance(0.0)
-        if origin is None:
-            job = HeldImageJob(load_model, settings.scale, video, as_published, stages, tell, passes.count_image)
-            result = job.upscale(source)
-        else:
-            from osediff_video.run.image import run_image  # videos do not need it
-
-            label = resolved_label(origin, video.size or f"x{settings.scale:g}", video)
-            result = default_image_target(origin, label) if target is None else as_path(target, "target")
-            order = Order(origin, result, settings.scale, options=video, overwrite=overwrite, stages=stages)
-            for note in run_image(replace(order, keeps_private=target is None), load_model, as_published).notes:
+        if isinstance(source, str | PathLike):
+            result, made = work.upscale_file(as_path(source, "source"), target, overwrite)
+            for note in made.notes:
                 if report:
-                    report(add_prefix(f"{origin}: ", note))
+                    report(add_prefix(f"{source}: ", note))
+        else:
+            job = HeldImageJob(
+                work.load_model, call.options, call.video, as_published, stages, call.report, passes.count_image
+            )
+            result = job.upscale(source)
         advance(1.0)
     return result
+
+
+def select_image_options(video: VideoOptions) -> VideoOptions:
+    """Return the options that concern an image, without the others of a preset."""
+    return VideoOptions(**{name: getattr(video, name) for name in OF_IMAGES}, from_preset=video.from_preset)
 
 
 def check_source(source: object, target: AnyPath | None) -> None:

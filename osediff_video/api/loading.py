@@ -1,9 +1,7 @@
 """Complete the arguments of a public function, check its job, and load its model."""
 
-import logging
 from collections.abc import Callable
 from dataclasses import replace
-from functools import wraps
 from os import PathLike
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -17,7 +15,7 @@ from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import PipelineModel, TorchModel, Upscaler
 from osediff_video.job.log import log_reports
 from osediff_video.options.video import VideoOptions
-from osediff_video.planning.resolve import resolve_job
+from osediff_video.planning.resolve import ResolvedJob, resolve_job
 
 Model = AnyPath | Upscaler | TorchModel | PipelineModel
 
@@ -50,6 +48,7 @@ def adopt_module(
     if isinstance(model, TorchModel | PipelineModel):
         return load_upscaler(model, options, report=report, **backend._asdict()), None
     if isinstance(model, Upscaler):
+        model.refuse_other_backend(*backend)
         own = model if report is None or report == model.report else model.with_callbacks(report)
         return own if options is None else own.with_changes(options), None
     return model, options
@@ -62,42 +61,25 @@ def choose_report(model: Model, report: Callable[[str], None] | None) -> Callabl
     return log_reports(report or (model.report if isinstance(model, Upscaler) else None))
 
 
-def complete_options(model: AnyPath | Upscaler, scale: float | None, options: UpscaleOptions | None) -> UpscaleOptions:
-    """Return the options with the scale that holds. model, options: as `adopt_module` returns them."""
+def complete_options(
+    model: AnyPath | Upscaler, scale: float | None, options: UpscaleOptions | None, size: str | None = None
+) -> UpscaleOptions:
+    """Return the options with the scale that holds. model, options: as `adopt_module` returns them.
+
+    size: of the result. The scale of the options is then unused, and stays as the records of results have it.
+    """
     if isinstance(model, Upscaler):
         return model.options if scale is None else replace(model.options, scale=float(scale))
-    given = options or UpscaleOptions()
-    if scale is None:
-        return given if options is not None else replace(given, scale=advised_scale(str(model)))
-    return replace(given, scale=float(scale))
+    if scale is not None:
+        return replace(options or UpscaleOptions(), scale=float(scale))
+    if options is not None and (size or not has_default_scale(options)):
+        return options
+    return replace(options or UpscaleOptions(), scale=advised_scale(str(model)))
 
 
 def leaves_scale_open(model: Model, scale: float | None, options: UpscaleOptions | None) -> bool:
     """Return whether no argument gives a scale. A loaded model has its own."""
     return scale is None and not isinstance(model, Upscaler) and (options is None or has_default_scale(options))
-
-
-def note_default_scale(model: Model, options: UpscaleOptions | None, report: Callable[[str], None] | None) -> None:
-    """Report where the default scale of `options` overrides the model's. Without `report`, the note is logged."""
-    if options is None or isinstance(model, Upscaler | TorchModel | PipelineModel) or not has_default_scale(options):
-        return
-    if (advised := advised_scale(str(model))) != options.scale:
-        tell = report or logging.getLogger("osediff_video").warning
-        tell(
-            f"note: {model} is an x{advised:g} model, but UpscaleOptions sets the scale to {options.scale:g} by "
-            f"default; pass UpscaleOptions(scale={advised:g}) for the model's own"
-        )
-
-
-@wraps(load_upscaler, assigned=("__name__", "__doc__", "__annotations__"))  # with its own path, it can be pickled
-def load_with_note(
-    model: AnyPath | TorchModel | PipelineModel = "auto", options: UpscaleOptions | None = None, **named: Any
-) -> Upscaler:
-    """Add the note to the public `load_upscaler` only: the package also loads models with an unused scale."""
-    upscaler = load_upscaler(model, options, **named)
-    if not named.get("any_factor"):
-        note_default_scale(model, options, named.get("report"))
-    return upscaler
 
 
 def load_for_job(
@@ -111,8 +93,12 @@ def load_for_job(
     as_published: bool = False,
     source: Path | None = None,
     target: Path | None = None,
+    check: Callable[[ResolvedJob], None] = lambda _: None,
 ) -> Upscaler:
-    """Check a job, then load its model. The arguments and errors are those of `resolve_job` and `load_upscaler`."""
+    """Check a job, then load its model. The arguments and errors are those of `resolve_job` and `load_upscaler`.
+
+    check: may refuse a job that would only get notes.
+    """
     if isinstance(model, Upscaler):
         model = model if settings == model.options else model.with_options(settings)
         report = report or model.report
@@ -120,5 +106,6 @@ def load_for_job(
     job = resolve_job(
         model, settings, video, factor=factor, as_published=as_published, source=source, target=target, **arguments
     )
+    check(job)
     job.accept(report)
     return model if isinstance(model, Upscaler) else load_upscaler(model, settings, report=report, **arguments)

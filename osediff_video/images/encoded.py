@@ -23,9 +23,14 @@ def read_encoded(data: bytes, name: str) -> ImageFile:
     """Do as `read_image`, for the first page or frame. name: what errors call it. Raises ImageError."""
     with reporting_damage(name):
         file = wrap_decoded(read_without_pixel_limit(decode, data))
-    if not file.pages:
-        return file
-    return replace(file, notes=(*file.notes, "only the first page is upscaled; pass a path to get all"))
+    attached = file.metadata.attached
+    losses = {
+        "only the first page is upscaled": file.pages,
+        "only the first frame of the animation is upscaled": file.is_animated,
+        "the video of the motion photo is left out": attached.video and not attached.data,
+    }
+    notes = [f"{loss}; pass a path to get all" for loss, applies in losses.items() if applies]
+    return replace(file, notes=(*file.notes, *notes))
 
 
 def choose_suffix(data: bytes) -> str:

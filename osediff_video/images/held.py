@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
 
-from image_core.arrays.layouts import give_samples, is_array, is_tensor, take_samples
+from image_core.arrays.layouts import count_channels, give_samples, is_array, is_tensor, take_samples
 from image_core.arrays.placement import split_channels, to_host
 from image_core.errors import MediaError
 from osediff_video.images.decode import decode_pixels
@@ -22,8 +22,8 @@ from osediff_video.opencv import merge_planes
 from osediff_video.types import ImageArray, Plane
 
 EXPECTED = (
-    "expected an array (H, W) for grey, (H, W, 3) for RGB or (H, W, 4) for RGBA, a tensor (C, H, W) or (N, C, H, W), "
-    "a PIL image or an av.VideoFrame"
+    "expected an array with its channels last, (H, W) for grey, (H, W, 3) for RGB or (H, W, 4) for RGBA; a tensor "
+    "(C, H, W) or (H, W, C) of up to 4 channels; a batch of either, a PIL image or an av.VideoFrame"
 )
 
 EXIF_ERRORS = (SyntaxError, ValueError, TypeError, AttributeError, LookupError, ArithmeticError, OSError, struct.error)
@@ -37,7 +37,7 @@ def take_image(held: Any, name: str) -> ImageFile:
     if not is_array(held):
         raise MediaError(f"{name}: is a {type(held).__name__}; {EXPECTED}")
     array = held[..., None] if held.ndim == 2 and not is_tensor(held) else held
-    if array.ndim != 3 or array.shape[0 if is_tensor(held) else 2] > 4 or 0 in array.shape:
+    if array.ndim != 3 or count_channels(array) > 4 or 0 in array.shape:
         raise MediaError(f"{name}: has shape {tuple(held.shape)}; {EXPECTED}")
     try:
         channels = take_samples(array, name)
@@ -60,6 +60,8 @@ def take_pil_image(held: Image.Image, name: str) -> ImageFile:
         image = image.convert("I;16")
     decoded = decode_pixels(image, b"", None, [])
     pixels = copy_channels(np.atleast_3d(decoded.color), decoded.alpha)
+    if getattr(held, "n_frames", 1) > 1:
+        decoded.notes.append("only the current frame or page is upscaled; pass a path to get all")
     return replace(pixels, icc=decoded.icc, notes=tuple(decoded.notes))
 
 

@@ -12,7 +12,7 @@ from osediff_video.files.suffixes import HOLD_ROTATION
 from osediff_video.options.video import VideoOptions
 from osediff_video.shots.shot_list import read_shot_list
 from osediff_video.sources.open import open_source
-from osediff_video.types import UPRIGHT
+from osediff_video.types import UPRIGHT, ColorTags
 
 ALWAYS_SDR = (b"\xff\xd8", b"II", b"MM")
 """How JPEG and TIFF begin. A folder of them is planned without decoding."""
@@ -28,6 +28,12 @@ def find_sdr_flag(options: UpscaleOptions, video: VideoOptions | None) -> str | 
             if name in values and values[name] != getattr(UpscaleOptions, name):
                 return f"--{name.replace('_', '-')}"
     return None
+
+
+def refuse_hdr(name: str, color: ColorTags, options: UpscaleOptions, video: VideoOptions | None) -> None:
+    """Raise MediaError for HDR frames in memory with an option that is made for SDR."""
+    if color.is_hdr and (flag := find_sdr_flag(options, video)):
+        raise MediaError(FOR_SDR.format(source=name, flag=flag))
 
 
 def judge_source(

@@ -5,7 +5,7 @@ from dataclasses import replace
 from image_core.errors import MediaError
 from osediff_video.media.probe import matrix_of
 from osediff_video.options.video import VideoOptions
-from osediff_video.types import UPRIGHT, VideoInfo
+from osediff_video.types import UPRIGHT, ColorTags, VideoInfo
 from osediff_video.types.color import BT470BG, BT709, BT2020, RGB, SMPTE170M
 from osediff_video.types.geometry import ROTATIONS
 
@@ -28,14 +28,23 @@ def rotated_info(info: VideoInfo, degrees: str | None) -> VideoInfo:
 
 def with_input_color(info: VideoInfo, options: VideoOptions) -> VideoInfo:
     """Return the facts of a video with the matrix and the range that the user names, in place of its tags."""
-    color = info.color
-    if color.matrix == RGB:
+    if info.color.matrix == RGB:
         return info
+    return replace(
+        info,
+        color=override_color(info.color, options),
+        has_given_matrix=options.input_matrix != "auto",
+        has_given_range=options.input_range != "auto",
+    )
+
+
+def override_color(color: ColorTags, options: VideoOptions) -> ColorTags:
+    """Return the tags of YUV with the matrix and the range that the user names."""
+    if color.matrix == RGB:
+        return color
     if options.input_matrix != "auto":
         is_pal = options.input_matrix == "bt601" and color.primaries == BT470BG  # the same weights
         color = replace(color, matrix=BT470BG if is_pal else MATRICES[options.input_matrix], guessed=False)
-        info = replace(info, has_given_matrix=True)
     if options.input_range != "auto":
         color = replace(color, full_range=options.input_range == "full")
-        info = replace(info, has_given_range=True)
-    return replace(info, color=color)
+    return color

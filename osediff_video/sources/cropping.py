@@ -120,13 +120,18 @@ class FramedSource:
     def frames(self, skip: int = 0, bookmark: Bookmark | None = None) -> Iterator[Frame]:  # noqa: ARG002 - as `Source`
         """Yield every frame after the first `skip`."""
         for frame in self.whole.frames(skip):
-            whole = frame.samples
-            if isinstance(whole, Planes):
-                pixels: Samples = whole.oriented(self.turn).cropped(self.margins)
-            else:
-                pixels = self.margins(self.turn(whole))
-            alpha = None if frame.alpha is None else self.margins(self.turn(frame.alpha))
-            yield replace(frame, pixels=pixels, original=pixels, alpha=alpha)
+            yield reframe(frame, self.turn, self.margins)
+
+
+def reframe(frame: Frame, turn: Orientation, margins: Crop = UNCROPPED) -> Frame:
+    """Return a source frame turned, and then cropped."""
+    whole = frame.samples
+    if isinstance(whole, Planes):
+        pixels: Samples = whole.oriented(turn).cropped(margins)
+    else:
+        pixels = margins(turn(whole))
+    alpha = None if frame.alpha is None else margins(turn(frame.alpha))
+    return replace(frame, pixels=pixels, original=pixels, alpha=alpha)
 
 
 def framed_images(images: Source, options: VideoOptions, detected: Detected | None = None) -> Source:
