@@ -5,8 +5,10 @@ tinted parts of the picture say, and is cautious where these disagree with the r
 """
 
 import numpy as np
+from numpy.typing import NDArray
 
 from image_core.images import Values
+from image_core.upscalers.added_detail import ramp
 from osediff_video.color.correction import GAMMA, LUMA, Correction
 from osediff_video.color.fading import Tones
 
@@ -24,18 +26,33 @@ WHITE_SHARE = 0.005
 MAX_WARMTH = 2.5
 MAX_TINT = 0.5
 
-DARK_MEDIAN = (0.07, 0.25)
-DARK_WHITE = (0.2, 0.6)
-"""Below either, a picture is a night or a title."""
+# Each pair is where a sign of skin starts to count, or to fade, and where it has done so fully.
+SKIN_MIN_WARMTH = (0.2, 0.6)
+SKIN_MAX_WARMTH = (2.2, 2.8)
+SKIN_MIN_TINT = (-0.16, -0.04)
+SKIN_MAX_TINT = (0.15, 0.35)
+"""Beyond a quarter of the warmth."""
+SKIN_SHARE = (0.55, 0.85)
+SKIN_OVER_WHITE = (0.0, 0.2)
+MIN_WARM_SHARE = 0.02
+
+MIN_SUGGESTED_LIFT = 1.5
+NIGHT_MEDIAN = 0.04
+"""Below it, a picture is a night or a title."""
 MIN_SPREAD = 0.3
 """Of the midtones, as a share of their level. A dark program window has less."""
 
-CAST_MEDIAN = (0.7, 2.3)
-"""More is the colour of the subject, or of a sunset."""
-MIN_CAST_SPREAD = 2.5
+# The casts of white that are suggested. A weaker one may be wanted, and a stronger one is the colour of the subject.
+WARM_CAST = (1.45, 2.9)
+COOL_CAST = (0.6, 1.6)
+TINTED_CAST = (0.6, 1.4)
+MIN_SUGGESTED_TINT = 0.45
+MIN_WHITE = 0.7
+MIN_LIT_SHARE = 0.6
+MIN_CAST_SPREAD = 1.5
 """Between the least and the most tinted parts. Water, sand and sepia have less."""
-MIN_SUGGESTED_WARMTH = 1.1
-MAX_SUGGESTED_TINT = 0.35
+NEAR_NEUTRAL = 0.35
+MAX_NEUTRAL_SHARE = 0.08
 SKY_RATIO = 2.5
 
 
@@ -58,32 +75,59 @@ def measure_balance(tones: Tones) -> tuple[float, float]:
     if len(pixels) < MIN_MEASURABLE_SHARE * len(tones.pixels):
         return 0.0, 0.0
     luma = pixels @ LUMA
+    is_bright = luma >= np.quantile(luma, 1 - BRIGHT_SHARE)
+    casts = compute_cast(pixels)
     of_white = compute_cast(np.quantile(pixels, 1 - WHITE_SHARE, axis=0))
-    of_bright = np.median(compute_cast(pixels[luma >= np.quantile(luma, 1 - BRIGHT_SHARE)]), axis=0)
-    of_all = np.median(compute_cast(pixels), axis=0)
-    likely = np.median([of_white, of_bright, of_all], axis=0)
+    likely = np.median([of_white, np.median(casts[is_bright], axis=0), np.median(casts, axis=0)], axis=0)
     # cameras bleach highlights, but not to less than about half of the cast
     shared = np.median([likely, 2 * of_white, (0, 0)], axis=0)  # the smaller, and none if they are opposite
-    warmth, tint = np.clip(-shared, (-MAX_WARMTH, -MAX_TINT), (MAX_WARMTH, MAX_TINT))
+    of_skin = rate_skin(casts, is_bright, of_white[0]) * np.maximum(shared, 0)
+    warmth, tint = np.clip(of_skin - shared, (-MAX_WARMTH, -MAX_TINT), (MAX_WARMTH, MAX_TINT))
     return round(float(warmth), 2), round(float(tint), 2)
+
+
+def rate_skin(casts: Values, is_bright: NDArray[np.bool_], white_warmth: float) -> float:
+    """Return from 0 to 1 how far well-lit skin explains the warm highlights of a picture.
+
+    Skin is pinker than white things are under a lamp, paler than skin is there, and warmer than its own highlights.
+    """
+    warmth, tint = casts.T
+    is_warm = ramp(warmth, SKIN_MIN_WARMTH)
+    is_pink = ramp(tint, SKIN_MIN_TINT) * (1 - ramp(tint - warmth / 4, SKIN_MAX_TINT))
+    is_skin = (is_warm - ramp(warmth, SKIN_MAX_WARMTH)) * is_pink
+    if not is_skin.any():
+        return 0.0
+    share = is_skin[is_bright].mean() / (is_warm[is_bright].mean() + MIN_WARM_SHARE)
+    over_white = np.average(warmth, weights=is_skin) - white_warmth
+    return float(ramp(share, SKIN_SHARE) * ramp(over_white, SKIN_OVER_WHITE))
 
 
 def is_clearly_dark(tones: Tones) -> bool:
     """Return whether a picture is underexposed throughout. A night has lights, or is mostly black."""
-    low, median, high, white = np.quantile(tones.pixels.max(axis=1), (0.25, 0.5, 0.75, 1 - WHITE_SHARE))
-    is_dim = DARK_MEDIAN[0] < median < DARK_MEDIAN[1] and DARK_WHITE[0] < white < DARK_WHITE[1]
-    return bool(is_dim and high - low > MIN_SPREAD * median)
+    low, median, high = np.quantile(tones.pixels.max(axis=1), (0.25, 0.5, 0.75))
+    has_midtones = median > NIGHT_MEDIAN and high - low > MIN_SPREAD * median
+    return bool(has_midtones) and measure_lift(tones) >= MIN_SUGGESTED_LIFT
 
 
 def is_clearly_tinted(tones: Tones) -> bool:
-    """Return whether things of several colours all have one warm or cool cast."""
+    """Return whether a picture of several colours has a tinted white, and nothing bright that is neutral."""
+    white = np.quantile(tones.pixels, 1 - WHITE_SHARE, axis=0) + 1e-3
+    pixels = select_measurable(tones)
+    if white.max() < MIN_WHITE or len(pixels) < MIN_LIT_SHARE * len(tones.pixels) or has_bright_sky(tones):
+        return False
     warmth, tint = measure_balance(tones)
-    if abs(warmth) < MIN_SUGGESTED_WARMTH or abs(tint) > MAX_SUGGESTED_TINT or has_bright_sky(tones):
+    white_warmth, white_tint = compute_cast(white)
+    is_warm = WARM_CAST[0] < min(-warmth, white_warmth) and white_warmth < WARM_CAST[1]
+    is_cool = COOL_CAST[0] < min(warmth, -white_warmth) and -white_warmth < COOL_CAST[1]
+    is_tinted = abs(tint) > MIN_SUGGESTED_TINT and TINTED_CAST[0] < -np.sign(tint) * white_tint < TINTED_CAST[1]
+    if not (is_warm or is_cool or is_tinted):
         return False
-    coolest, median, warmest = np.quantile(compute_cast(select_measurable(tones))[:, 0], (0.05, 0.5, 0.95))
-    if warmth < 0 and coolest < 0:  # sunlight is warm too, but leaves the sky and the shadows cool
-        return False
-    return bool(CAST_MEDIAN[0] < -np.sign(warmth) * median < CAST_MEDIAN[1] and warmest - coolest > MIN_CAST_SPREAD)
+    casts = compute_cast(pixels)
+    luma = pixels @ LUMA
+    bright = casts[luma >= np.median(luma)]
+    is_neutral = np.hypot(bright[:, 0], 2 * bright[:, 1]) < NEAR_NEUTRAL  # a tint shows about twice as much
+    spread = np.ptp(np.quantile(casts[:, 0], (0.05, 0.95)))
+    return bool(is_neutral.mean() < MAX_NEUTRAL_SHARE and spread > MIN_CAST_SPREAD)
 
 
 def has_bright_sky(tones: Tones) -> bool:
