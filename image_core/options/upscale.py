@@ -175,14 +175,18 @@ class UpscaleOptions(RemembersArguments):
         label="Force colour restoration", group=RESTORATION, rare=True, per_scene=True, ignored_if={"restore_color": 0},
     )
     brightness: Control = option(
-        0.0, help="Brighten or darken the source, in stops: 1 doubles the light. Black and white stay. auto lifts each "
-        "scene that is dark.", range=(-3, 3), per_scene=True,
+        0.0, help="Brighten or darken the source, in stops: 1 doubles the light. Black and white stay. auto lifts "
+        "what is dark, and follows the light of a video.", range=(-3, 3), per_scene=True,
         stage="correct the brightness", uses_cuts=True,
     )
     white_balance: Control = option(
         0.0, help="Make the source cooler or warmer, in stops of red against blue: about -1 takes the yellow out of "
-        "lamplight. auto removes the colour cast of each scene.", range=(-3, 3), per_scene=True,
+        "lamplight. auto removes a colour cast, also a green or magenta one.", range=(-3, 3), per_scene=True,
         stage="correct the white balance", uses_cuts=True,
+    )
+    tint: float | None = option(
+        None, help="Make the source greener or more magenta, in stops: about 0.5 takes the green out of fluorescent "
+        "light.", unset="0, or what --white-balance auto finds", range=(-2, 2), per_scene=True, stage="correct the tint",
     )
     saturation: float = option(
         1.0, help="Multiply the saturation of the source; 0 is black and white.", range=(0, 3), per_scene=True,
@@ -215,8 +219,8 @@ class UpscaleOptions(RemembersArguments):
 
     @property
     def corrects_picture(self) -> bool:
-        """Return whether `brightness`, `white_balance` or `saturation` is set."""
-        return bool(self.brightness or self.white_balance) or self.saturation != 1
+        """Return whether `brightness`, `white_balance`, `tint` or `saturation` is set."""
+        return bool(self.brightness or self.white_balance or self.tint) or self.saturation != 1
 
     @property
     def measures_light(self) -> bool:

@@ -38,15 +38,26 @@ NO_CORRECTION = Correction()
 def choose_correction(options: UpscaleOptions, measured: Correction = NO_CORRECTION) -> Correction:
     """Return what the options ask for. measured: in the picture, for those that are auto."""
     brightness = measured.brightness if options.brightness == "auto" else options.brightness
+    balance = measured if options.white_balance == "auto" else Correction(warmth=options.white_balance)
+    tint = balance.tint if options.tint is None else options.tint
+    return Correction(brightness, balance.warmth, tint, options.saturation)
+
+
+def list_measured(options: UpscaleOptions, measured: Correction) -> dict[str, float]:
+    """Return the numbers that auto has chosen, by the options that take them."""
+    chosen = {}
+    if options.brightness == "auto":
+        chosen["brightness"] = measured.brightness
     if options.white_balance == "auto":
-        return Correction(brightness, measured.warmth, measured.tint, options.saturation)
-    return Correction(brightness, options.white_balance, 0.0, options.saturation)
+        chosen["white_balance"] = measured.warmth
+        if options.tint is None:
+            chosen["tint"] = measured.tint
+    return {name: value + 0 for name, value in chosen.items()}  # never -0
 
 
 def describe_measured(options: UpscaleOptions, measured: Correction, where: str = "") -> list[str]:
     """Return a line with the numbers that auto has chosen, if any option is auto."""
-    chosen = [f"--brightness {measured.brightness:g}"] if options.brightness == "auto" else []
-    chosen += [f"--white-balance {measured.warmth + 0:g}"] if options.white_balance == "auto" else []
+    chosen = [f"--{name.replace('_', '-')} {value:g}" for name, value in list_measured(options, measured).items()]
     line = f"auto{where}: {' '.join(chosen)}"
     return [Remark(line, line)] if chosen else []
 

@@ -8,7 +8,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.images import ImageArray, Values, get_white, strips
-from osediff_video.color.correction import NO_CORRECTION, Correction
 
 NEW_BLACK = 0.02
 """Leaves room for the grain below a picture's black."""
@@ -23,7 +22,6 @@ class Curves(NamedTuple):
     black, white: where each channel of the faded picture begins and ends. gamma: balances its midtones.
     amount: how much of the correction applies; 0 for a picture that is not faded.
     lift: the gain of the corrected shadows. It falls towards white, so nothing clips.
-    measured: what `auto` has found for the brightness and the white balance, which follow these curves.
     """
 
     black: tuple[float, ...] = (0.0, 0.0, 0.0)
@@ -31,7 +29,6 @@ class Curves(NamedTuple):
     gamma: tuple[float, ...] = (1.0, 1.0, 1.0)
     amount: float = 0.0
     lift: float = 1.0
-    measured: Correction = NO_CORRECTION
 
     @property
     def gain(self) -> float:
@@ -60,9 +57,8 @@ def parse_curves(values: Any) -> Curves | None:
     """Return the curves that were stored as JSON; None for None."""
     if values is None:
         return None
-    black, white, gamma, amount, *later = values  # up to 0.12.0 without the last two
-    lift, measured = later or (1.0, NO_CORRECTION)
-    return Curves(tuple(black), tuple(white), tuple(gamma), amount, lift, Correction(*measured))
+    black, white, gamma, amount, *later = values  # 0.12.0 stored no lift, and 0.13.0 one more value after it
+    return Curves(tuple(black), tuple(white), tuple(gamma), amount, *later[:1])
 
 
 def apply_curves(image: ImageArray, curves: Curves, dimming: float = 1.0) -> NDArray[np.uint16]:

@@ -8,10 +8,12 @@ from itertools import islice
 from typing import NamedTuple
 
 from image_core.options.controls import Controls
+from osediff_video.color.correction import Correction
 from osediff_video.color.curves import Curves
 from osediff_video.images.edges import fill_transparent
 from osediff_video.pipeline.damage_tracker import DamageTracker
 from osediff_video.pipeline.fading import FadingTracker
+from osediff_video.pipeline.light import LightTracker
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.prefetch import QUEUE_BYTES, StageHangsError, prefetch
 from osediff_video.shots.scenes import Scenes
@@ -33,14 +35,17 @@ class Marks(NamedTuple):
     settings_index: int | None
     damage: Controls | None
     curves: Curves | None = None
+    light: Correction | None = None
 
     @classmethod
     def from_frame(cls, frame: Frame) -> Marks:
-        return cls(frame.cut, frame.settings_index, frame.damage, frame.side.get(Curves))
+        return cls(frame.cut, frame.settings_index, frame.damage, frame.side.get(Curves), frame.side.get(Correction))
 
     def mark_frame(self, frame: Frame) -> Frame:
         marked = replace(frame, cut=self.cut, settings_index=self.settings_index, damage=self.damage)
-        return marked.with_side(self.curves) if self.curves else marked
+        for side in filter(None, (self.curves, self.light)):
+            marked = marked.with_side(side)
+        return marked
 
 
 @dataclass(frozen=True)
@@ -52,6 +57,7 @@ class Analysis:
     damage: DamageTracker | None = None
     known: Mapping[int, Marks] | None = None
     fading: FadingTracker | None = None
+    light: LightTracker | None = None
 
     @property
     def context_frames(self) -> int:
@@ -91,7 +97,8 @@ class Analysis:
                 marked = self.fading.mark_frames(marked, begin)
             if self.damage:
                 marked = self.damage.marked(marked, begin)
-            yield from islice(marked, first - begin, None)
+            marked = islice(marked, first - begin, None)
+            yield from self.light.mark_frames(marked) if self.light else marked
 
 
 def prepare_frames(frames: Generator[Frame], begin: int) -> Iterator[Frame]:

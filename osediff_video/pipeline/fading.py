@@ -1,16 +1,13 @@
-"""Mark each frame with the curves that undo the fading of its scene, and with the light that was measured in it."""
+"""Mark each frame with the curves that undo the fading of its scene."""
 
 import math
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 from itertools import pairwise
 
-from image_core.options.upscale import UpscaleOptions
 from osediff_video.color.brightness import keep_brightness
-from osediff_video.color.correction import describe_measured
 from osediff_video.color.curves import HARDLY, Curves
 from osediff_video.color.fading import Tones, pool_tones, sample_tones
-from osediff_video.color.lighting import measure_correction
 from osediff_video.color.reel import Reel
 from osediff_video.job.folder import Job
 from osediff_video.pipeline.lookahead import Lookahead
@@ -35,9 +32,7 @@ class FadingTracker:
         self.scenes = scenes
         self.job = job
         self.has_reported = False
-        fitting = OPENING_PIXELS / (plan.info.height * plan.info.width)
-        allowed = math.inf if plan.waits.color_frames is None else 1 + plan.waits.color_frames
-        self.opening_frames = max(1, int(min(OPENING_S * float(plan.info.frame_rate), fitting, allowed)))
+        self.opening_frames = count_opening_frames(plan)
 
     @cached_property
     def reel(self) -> Reel:
@@ -62,17 +57,9 @@ class FadingTracker:
 
     def choose_curves(self, opening: Sequence[Frame]) -> Curves:
         options = self.scenes.get_scene(opening[0]).upscaler.options
-        tones = sample_opening(opening, self.reel.usual if options.restore_color else None)
-        curves = self.undo_fading(tones, options) if options.restore_color else Curves()
-        if not options.measures_light:
-            return curves
-        measured = measure_correction(Tones(curves.map_colors(tones.pixels)))
-        if opening[0].index == 0:
-            for line in describe_measured(options, measured, " in the first scene"):
-                self.scenes.usual.upscaler.report(line)
-        return curves._replace(measured=measured)
-
-    def undo_fading(self, tones: Tones, options: UpscaleOptions) -> Curves:
+        if not options.restore_color:
+            return Curves()
+        tones = sample_opening(opening, self.reel.usual)
         curves = keep_brightness(self.reel.choose_curves(tones, options.force_color), tones)
         is_declined = curves.amount < HARDLY and not options.force_color
         if is_declined and not tones.is_flat and not self.has_reported:
@@ -82,6 +69,13 @@ class FadingTracker:
                 "add --force-color to correct every scene"
             )
         return curves._replace(amount=options.restore_color * curves.amount)
+
+
+def count_opening_frames(plan: VideoPlan) -> int:
+    """Return how many frames may be held to judge the first of them."""
+    fitting = OPENING_PIXELS / (plan.info.height * plan.info.width)
+    allowed = math.inf if plan.waits.color_frames is None else 1 + plan.waits.color_frames
+    return max(1, int(min(OPENING_S * float(plan.info.frame_rate), fitting, allowed)))
 
 
 def sample_opening(frames: Sequence[Frame], usual: Curves | None) -> Tones:
@@ -97,5 +91,5 @@ def sample_opening(frames: Sequence[Frame], usual: Curves | None) -> Tones:
 
 
 def create_fading_tracker(plan: VideoPlan, scenes: SceneOverrides, job: Job | None = None) -> FadingTracker | None:
-    """Return the tracker if any scene has `restore_color`, or an automatic brightness or white balance."""
-    return FadingTracker(plan, scenes, job) if scenes.restores_color or scenes.measures_light else None
+    """Return the tracker if any scene has `restore_color`."""
+    return FadingTracker(plan, scenes, job) if scenes.restores_color else None

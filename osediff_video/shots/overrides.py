@@ -6,7 +6,7 @@ from typing import Literal
 from image_core.options.controls import CALIBRATIONS, Controls
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.restored import get_first_stage
-from osediff_video.color.correction import Correction, choose_correction
+from osediff_video.color.correction import NO_CORRECTION, Correction, choose_correction
 from osediff_video.color.curves import Curves
 from osediff_video.options.specs import list_scene_options
 from osediff_video.options.video import VideoOptions
@@ -77,7 +77,7 @@ class SceneOverrides:
         return self.usual if frame.settings_index is None or not self.own else self.own[frame.settings_index]
 
     def get_correction(self, frame: Frame) -> Correction:
-        return choose_correction(self.get_scene(frame).upscaler.options, frame.side.get(Curves, Curves()).measured)
+        return choose_correction(self.get_scene(frame).upscaler.options, frame.side.get(Correction, NO_CORRECTION))
 
     def at(self, frame: Frame) -> Settings:
         scene = self.get_scene(frame)

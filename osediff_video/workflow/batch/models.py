@@ -20,7 +20,7 @@ from osediff_video.workflow.batch.task import Task
 
 PER_FILE = (
     "scale", "strength", "adaptive", "keep_tones", "restore_color", "force_color", "brightness", "white_balance",
-    "saturation", *Controls._fields,
+    "tint", "saturation", *Controls._fields,
 )  # fmt: skip
 """Options that presets and `restore` vary. Others may decide how a model is loaded."""
 
