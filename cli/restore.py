@@ -31,10 +31,11 @@ EXAMPLES = {
     "Restore a folder into Family_restored": "Family",
     "See the plan and the equivalent commands": "Family -o TV --dry-run",
     "Also correct faded colour, and remove the camera's shake": "Family --restore-color --stabilize",
+    "Correct one result; later runs keep that": "Family/a.jpg -o TV --rotate 90 --brightness auto --overwrite",
 }
 BRIEF_HELP = frozenset({
-    "--output", "--format", "--dry-run", "--overwrite", "--model", "--size", "--restore-color", "--faces", "--help",
-    "--help-all",
+    "--output", "--format", "--dry-run", "--overwrite", "--model", "--size", "--rotate", "--crop", "--brightness",
+    "--white-balance", "--restore-color", "--faces", "--help", "--help-all",
 })  # fmt: skip
 OWN_OR_ABSENT = ("size", "audio", "keep_date", "fps", "shots")
 
@@ -96,11 +97,15 @@ def restore(sources: tuple[Path, ...], output: Path | None, dry_run: bool, as_js
     library = pop_library(values)
     passed_on = {name: values.pop(name) for name in ("root", "format", "overwrite", "restart", "on_done")}
     given = collect_given(values)
-    paths = [path for source in sources for path in expanded(source)]
     with setting_up():
         from cli.jobs.restore_output import JsonRestorePrinter, RestorePrinter
         from osediff_video.workflow.restore import batch
+        from osediff_video.workflow.restore.originals import find_originals, is_below_originals
 
+    if output and len(sources) == 1 and is_below_originals(sources[0]):  # a command of the report
+        passed_on["root"] = find_originals(sources[0], output)
+        sources = (passed_on["root"].joinpath(*sources[0].parts[1:]),)
+    paths = [path for source in sources for path in expanded(source)]
     printer = (JsonRestorePrinter if as_json else RestorePrinter)(dry_run)
     try:
         result = batch.restore(

@@ -18,7 +18,7 @@ from image_core.reporting.remarks import Remark
 from osediff_video.options.quoting import join_arguments
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Task
-from osediff_video.workflow.restore.settings import DEFAULT_MODEL
+from osediff_video.workflow.restore.settings import DEFAULT_MODEL, MODEL, Settings
 
 if TYPE_CHECKING:
     from osediff_video import Progress, RestoreItem, RestoreResult
@@ -84,6 +84,8 @@ class RestorePrinter(Listener):
         write(f"{item.name}: {item.summary}")
         if item.replaces:
             write(f"    {item.replaces}")
+        if kept := list_kept(item):
+            write(f"    keeps {join_arguments(kept)} from the earlier result")
         for note in item.notes:
             write(f"    note: {note}")
 
@@ -152,6 +154,12 @@ def describe_state(item: "RestoreItem") -> str:
         return STATES[item.state]
     advice = f"; to replace it: {join_arguments(shorten_command(item.redo))}" if item.needs_overwrite else ""
     return f"{STATES[item.state]}: {item.summary}{advice}"
+
+
+def list_kept(item: "RestoreItem") -> list[str]:
+    """Return the words of the options that a planned file has from its earlier result."""
+    kept = {name: item.settings[name] for name in item.followed if name != MODEL}
+    return Settings(model=item.model if MODEL in item.followed else None, values=kept).list_given()
 
 
 def list_waiting(plan: "RestoreResult") -> "list[RestoreItem]":

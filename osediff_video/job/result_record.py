@@ -22,7 +22,7 @@ class Restored:
 
     target: relative to the output folder. source_path: relative to the folder that was named.
     fingerprint: hash of the options that the user gave. options: their words; None if they were not recorded.
-    corrections: those of the options that follow a suggestion, by name.
+    corrections: those of the options that stay with the file, by name.
     model: as asked, and the network that it stood for. model_name, preset, settings: as they were chosen.
     The rest is as in `RestoreItem`.
     """
@@ -41,6 +41,7 @@ class Restored:
     suggestions: list[list[str]]
     notes: list[str]
     duration_s: float
+    is_hdr: bool = False
 
 
 @dataclass(frozen=True)

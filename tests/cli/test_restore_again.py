@@ -73,10 +73,10 @@ def test_the_report_redoes_exactly_the_result_above_its_command(family, monkeypa
     assert "<code>" not in unfolded
     before = read_files("*a*.??g")
     commands = re.findall("<code>osediff-video (restore .*?)</code>", page)
-    (command,) = (html.unescape(one) for one in commands if "a (2)" in one)
+    (command,) = (html.unescape(one) for one in commands if "a (2)" in one and "--scale" in one)
     with monkeypatch.context() as patch:
         patch.chdir("out")
-        assert "1 restored" in invoke(*shlex.split(command.replace("ORIGINALS", "../Family"))).stdout
+        assert "1 restored" in invoke(*shlex.split(command)).stdout
     after = read_files("*a*.??g")
     assert [name for name in after if after[name] != before[name]] == ["-a (2).png"]
     assert len(read_files(".report/*-record.json")) == 2
@@ -96,7 +96,7 @@ def test_a_model_has_one_name_and_its_results_count_under_any(family):
     assert "other options (model Fast, --scale 1, without --restore-color 1);" in said
 
 
-def test_followed_hints_count_as_finished_and_other_options_are_named(family, monkeypatch):
+def test_corrections_count_as_finished_and_other_options_are_named(family, monkeypatch):
     monkeypatch.setattr("osediff_video.workflow.restore.earlier.suggest_look_options", lambda _: [FADED])
     source = write_photo(family / "a b.jpg")
     write_photo(family / "Album/-c.jpg", 26)
@@ -112,7 +112,8 @@ def test_followed_hints_count_as_finished_and_other_options_are_named(family, mo
     assert "other options (--restore-color 1)" in invoke(*plain, "--restore-color", 0).stdout
     assert "other options (without --scale 2)" in invoke(*plain, "--scale", 2).stdout
     invoke(*plain, "--restore-color", 0.5, "--overwrite")
-    assert "other options (--restore-color 0.5)" in invoke(*plain).stdout
+    assert "other options (--restore-color 0.5)" in invoke(*plain, "--restore-color").stdout
+    assert "2 finished" in invoke(*plain).stdout
 
 
 def test_another_model_keeps_the_corrections_that_were_accepted(family, monkeypatch):
@@ -125,13 +126,13 @@ def test_another_model_keeps_the_corrections_that_were_accepted(family, monkeypa
     assert Path("out/a.jpg").read_bytes() == Path("expected/a.jpg").read_bytes()
 
 
-def test_a_hint_for_a_video_counts_without_an_earlier_result_but_another_option_does_not(family):
+def test_corrections_of_a_video_stay_but_another_option_does_not(family):
     source = write_video(family / "tape.mkv", [0], size=(480, 720), codec="ffv1")
     plain = {"scale": 1.0, "crop": "64x48+0+0"}
-    restore(family, "out", model="none", settings=plain | {"aspect": "16:9", "deflicker": True})
-    assert check(source, model="none", settings=plain | {"deflicker": True})[0] == "finished"
+    restore(family, "out", model="none", settings=plain | {"aspect": "16:9", "deflicker": True, "crf": 20})
+    assert check(source, model="none", settings=plain | {"crf": 20})[0] == "finished"
     (item,) = restore(family, "out", model="none", settings=plain, dry_run=True).items
-    assert item.summary.endswith("other options (--deflicker)")
+    assert item.summary.endswith("other options (--crf 20)")
 
 
 def test_the_report_lists_a_failed_file_under_the_name_of_its_source(family):

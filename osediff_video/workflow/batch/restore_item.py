@@ -31,7 +31,7 @@ class RestoreItem:
     redo: the words of the `restore` command for this file alone, with `--overwrite`; add a suggestion to it. Its
         output is the result itself if that has another name.
     is_named: the user has chosen the target, so a result under another name does not count.
-    followed: names of the settings that an earlier result has from its suggestions. Leaving them out keeps it finished,
+    followed: names of the corrections that an earlier result has, such as "rotate". Leaving them out keeps it finished,
         and a result that replaces it has them too.
     is_damaged: as in `Outcome`.
     """

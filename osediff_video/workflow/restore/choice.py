@@ -21,6 +21,7 @@ class Choice:
     opened: Opened | None = None
     steps: tuple[str, ...] = ()
     suggestions: tuple[tuple[str, str], ...] = ()
+    notes: tuple[str, ...] = ()
 
     def list_steps(self) -> list[str]:
         """Return the steps, with those of the stages that are turned on."""

@@ -10,8 +10,10 @@ from osediff_video.job.result_record import Restored
 from osediff_video.migrations.preset_files import ADDED_IN_0_12_0
 from osediff_video.options.model_labels import label_model
 from osediff_video.options.quoting import hide_folders, join_arguments
+from osediff_video.workflow.restore.corrections import recall_corrections
 from osediff_video.workflow.restore.records import label_used_model
-from osediff_video.workflow.restore.settings import DEFAULT_MODEL, MODEL, SPECS, Settings
+from osediff_video.workflow.restore.redo import group_words
+from osediff_video.workflow.restore.settings import DEFAULT_MODEL, SPECS, Settings
 
 NO_SETTINGS = ("--device", "--precision", "--engine", "--allow-damaged", "--format")
 BLEND = ("temporal", "temporal_strength")
@@ -26,12 +28,13 @@ class Comparison:
         self.fingerprints: dict[tuple[bool, str], set[str]] = {}
 
     def has_settings(self, record: Restored, is_photo: bool) -> bool:
-        """Return whether a result has the asked settings, apart from hints that it followed and they leave open."""
-        key = is_photo, repr(record.corrections)
+        """Return whether a result has the asked settings, apart from its corrections that they leave open."""
+        corrections = self.recall(record, is_photo)
+        key = is_photo, repr(corrections)
         if key not in self.fingerprints:
-            hinted = [asked.complete(self._select_corrections(record)) for asked in list_stored_forms(self.asked)]
-            models = self._model_names if hinted[0].model == self.asked.model else {hinted[0].model_name}
-            named = (replace(settings, model=name) for settings in hinted for name in models)
+            forms = [asked.keep(corrections, is_photo) for asked in list_stored_forms(self.asked)]
+            models = self._model_names if forms[0].model == self.asked.model else {forms[0].model_name}
+            named = (replace(settings, model=name) for settings in forms for name in models)
             self.fingerprints[key] = {settings.compute_fingerprint(is_photo) for settings in named}
         return record.fingerprint in self.fingerprints[key]
 
@@ -40,7 +43,7 @@ class Comparison:
         if record.options is None:
             return []
         earlier = group_options(record.options, is_photo)
-        given = self.add_corrections(record).select_for(is_photo).list_given()
+        given = self.asked.keep(self.recall(record, is_photo), is_photo).list_given()
         asked = group_options([*map(hide_folders, given)], is_photo)
         differences = []
         has_other_label = label_used_model(record) != label_model(self.asked.model_name)
@@ -57,13 +60,9 @@ class Comparison:
     def _has_model(self, options: dict[str, list[str]]) -> bool:
         return options.get("--model", [DEFAULT_MODEL])[-1] in self._model_names
 
-    def add_corrections(self, record: Restored) -> Settings:
-        """Return what is asked, with the suggestions that a result has followed and that it leaves open."""
-        return self.asked.complete(self._select_corrections(record))
-
-    def _select_corrections(self, record: Restored) -> dict[str, Any]:
-        corrections = record.corrections if self.keeps_corrections else {}
-        return {name: value for name, value in corrections.items() if name in SPECS or name == MODEL}
+    def recall(self, record: Restored, is_photo: bool) -> dict[str, Any]:
+        """Return the corrections of a result that count as given."""
+        return recall_corrections(record, is_photo) if self.keeps_corrections else {}
 
     @cached_property
     def _model_names(self) -> set[str]:
@@ -94,15 +93,4 @@ def list_stored_forms(asked: Settings) -> Iterator[Settings]:
 def group_options(words: list[str], is_photo: bool) -> dict[str, list[str]]:
     """Return the words of each option that shapes this kind of result, by its flag."""
     ignored = {*NO_SETTINGS, *(spec.flag for spec in SPECS.values() if is_photo and not spec.images)}
-    options: dict[str, list[str]] = {}
-    flag = ""
-    for word in words:
-        if word.startswith("--"):
-            flag = read_flag(word)
-        options.setdefault(flag, []).append(word)
-    return {flag: group for flag, group in options.items() if flag not in ignored}
-
-
-def read_flag(word: str) -> str:
-    """Return "--despot" for "--no-despot", and "--device" for "--device=cpu"."""
-    return word.partition("=")[0].replace("--no-", "--", 1)
+    return {flag: group for flag, group in group_words(words).items() if flag not in ignored}

@@ -9,10 +9,11 @@ from typing import Any
 from image_core.errors import OutputError
 from image_core.reporting.remarks import Remark
 from image_core.upscalers.interface import Upscaler
+from osediff_video.files.suffixes import CONTAINERS
 from osediff_video.files.target import check_name, keep_sources
 from osediff_video.job.ending import recognise
 from osediff_video.job.result_record import Restored, ResultRecord
-from osediff_video.job.result_store import RECORD, find_record, locate_part, read_restore_record
+from osediff_video.job.result_store import find_record
 from osediff_video.media.probe import probe
 from osediff_video.options.quoting import hide_folders
 from osediff_video.workflow.batch.records import Earlier, Records, will_be_kept
@@ -22,11 +23,12 @@ from osediff_video.workflow.inspect.look_advice import suggest_look_options
 from osediff_video.workflow.inspect.probe import read_frame
 from osediff_video.workflow.restore.choice import drop_decided
 from osediff_video.workflow.restore.comparing import Comparison
-from osediff_video.workflow.restore.hints import list_video_hints, select_followed
+from osediff_video.workflow.restore.corrections import select_corrections, turn_corrections
+from osediff_video.workflow.restore.hdr import is_hdr
 from osediff_video.workflow.restore.matching import Match, Matcher
-from osediff_video.workflow.restore.records import get_restored, move_record, remove_pictures
+from osediff_video.workflow.restore.records import find_in_output, get_restored, move_record, remove_pictures
 from osediff_video.workflow.restore.redo import list_options
-from osediff_video.workflow.restore.settings import MODEL, SPECS, Settings, list_words
+from osediff_video.workflow.restore.settings import MODEL, Settings
 from osediff_video.workflow.restore.videos import list_losses
 
 
@@ -79,19 +81,14 @@ class FolderRecords(Records):
         assert isinstance(task, RestoreTask)
         item = task.item
         chosen = {**item.settings, MODEL: item.model}
-        asked = self.asked.complete({name: chosen[name] for name in item.followed if name in chosen})
-        if task.is_image:
-            suggestions = suggest_for_photo(item)
-            hints = [hint for hint, _ in suggestions]
-        else:
-            suggestions = item.suggestions
-            hints = list_video_hints(task, asked)
+        asked = self.asked.keep({name: chosen[name] for name in item.followed if name in chosen}, task.is_image)
+        suggestions = suggest_for_photo(item) if task.is_image else item.suggestions
         restored = Restored(
             target=task.target.relative_to(self.output).as_posix(),
             source_path=item.name,
             fingerprint=asked.compute_fingerprint(task.is_image),
             options=[hide_folders(word) for word in list_options(item.redo)],
-            corrections=to_json(dict(select_followed([*self._list_earlier_hints(task), *hints], asked))),
+            corrections=to_json(select_corrections(asked.chosen, task.is_image)),
             model=name_model(item.model, planned.model),
             model_name=hide_folders(item.model),
             preset=item.preset and hide_folders(item.preset),
@@ -101,6 +98,7 @@ class FolderRecords(Records):
             suggestions=[list(suggestion) for suggestion in drop_decided(suggestions, asked)],
             notes=list_notes(item, planned, record, notes),
             duration_s=0.0 if task.is_image else float(probe(written).duration_s or 0),
+            is_hdr=is_hdr(item.source, task.is_image),
         )
         remove_pictures(self.output, task.target)
         return replace(record, restored=restored)
@@ -111,26 +109,22 @@ class FolderRecords(Records):
         return self.matcher.match(task.item, task.target)
 
     def add_corrections(self, task: Task) -> Settings:
-        """Return what is asked, with the suggestions that the result at the target has followed. Raises OSError."""
-        earlier = self._read_earlier(task) if task.target.exists() else None
-        return self.comparison.add_corrections(earlier) if earlier else self.asked
+        """Return what is asked, with the corrections of the source's earlier result. Raises OSError or OseDiffError."""
+        earlier = self._read_earlier(task)
+        corrections = self.comparison.recall(earlier, task.is_image) if earlier else {}
+        return self.asked.keep(turn_corrections(corrections, self.asked, task.source, task.is_image), task.is_image)
 
     def _read_earlier(self, task: Task) -> Restored | None:
-        """Return what is recorded of the result that a task replaces, which may have been moved aside already."""
-        record = read_restore_record(locate_part(self.output, task.target, RECORD))
-        if record is None or not (record.has_source([task.source]) or record.is_of_partial_copy([task.source])):
-            return None
-        return record.restored
+        """Return what is recorded of the result at a task's target, or else of a video in another container."""
+        others = [] if task.is_image else [task.target.with_suffix(suffix) for suffix in CONTAINERS]
+        for target in (task.target, *others):
+            record = find_in_output(self.output, target)
+            if record and (record.has_source([task.source]) or record.is_of_partial_copy([task.source])):
+                return record.restored
+        return None
 
     def _has_settings(self, record: ResultRecord, item: RestoreItem) -> bool:
         return self.comparison.has_settings(get_restored(record), item.kind == "photo")
-
-    def _list_earlier_hints(self, task: Task) -> list[str]:
-        """Return what was suggested for the result that is replaced, perhaps by another release."""
-        if (earlier := self._read_earlier(task)) is None:
-            return []
-        followed = (" ".join(list_words(name, value)) for name, value in earlier.corrections.items() if name in SPECS)
-        return [*followed, *(hint for hint, _ in earlier.suggestions)]
 
     def _judge_unrecorded(self, task: Task) -> Earlier | None:
         target = task.target

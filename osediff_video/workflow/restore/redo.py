@@ -39,6 +39,22 @@ def list_options(redo: Sequence[str]) -> list[str]:
     return list(redo[last_path + 1 : -1])
 
 
+def group_words(words: Iterable[str]) -> dict[str, list[str]]:
+    """Return the words of each option, by its flag."""
+    options: dict[str, list[str]] = {}
+    flag = ""
+    for word in words:
+        if word.startswith("--"):
+            flag = read_flag(word)
+        options.setdefault(flag, []).append(word)
+    return options
+
+
+def read_flag(word: str) -> str:
+    """Return "--despot" for "--no-despot", and "--device" for "--device=cpu"."""
+    return word.partition("=")[0].replace("--no-", "--", 1)
+
+
 def convert_paths(redo: Sequence[str], convert: Callable[[str], str]) -> tuple[str, ...]:
     """Return a command with its source, output and root converted."""
     places = (SOURCE, OUTPUT, ROOT) if has_root(redo) else (SOURCE, OUTPUT)

@@ -9,7 +9,7 @@ from pathlib import Path
 from urllib.parse import quote
 
 from image_core.errors import OutputError
-from image_core.models.catalogue import BEST, advise_best
+from image_core.models.catalogue import advise_best
 from image_core.storage.files import replacing
 from osediff_video.files.privacy import find_guards
 from osediff_video.job.result_record import Restored, ResultRecord
@@ -31,17 +31,14 @@ from osediff_video.workflow.restore.records import (
     label_used_model,
     read_records,
 )
-from osediff_video.workflow.restore.redo import ORIGINALS, OUTPUT, build_report_command, list_options
+from osediff_video.workflow.restore.redo import OUTPUT, build_report_command, group_words, list_options
+from osediff_video.workflow.restore.remedies import Remedy, list_remedies
 from osediff_video.workflow.restore.settings import DEFAULT_MODEL, SPECS
 from osediff_video.workflow.restore.suggestions import list_downloads
 
 NAME = "restore-report.html"
 STATIC = Path(__file__).parent / "static"
 MOST_UNFOLDED = 8
-SOFTER_PHOTO = "--strength", "0.6"
-SOFTER_VIDEO = "--strength", "0.4"  # well below the least that auto chooses
-KEEP_TEXTURE = "--denoise", "0"
-ADD_GRAIN = "--grain", "1.5"
 HOW_TO_REDO = "<p>To follow a suggestion, open the file in the web UI and accept its hint, or run the command.</p>\n"
 
 
@@ -103,9 +100,8 @@ def format_advice(records: Sequence[Restored]) -> str:
 
 
 def format_command(*commands: Sequence[str]) -> str:
-    place = f"Run in this folder, with the folder of the originals in place of {ORIGINALS}"
     codes = (f"<code>{escape(join_arguments(words))}</code>" for words in commands)
-    return fold_for_terminal(f"{place}: {' and then '.join(codes)}")
+    return fold_for_terminal(f"Run in this folder: {' and then '.join(codes)}")
 
 
 def fold_for_terminal(html: str) -> str:
@@ -151,35 +147,22 @@ def format_record(output: Path, record: ResultRecord) -> Iterator[str]:
     for option, reason in restored.suggestions:
         yield f'<p class="suggestion">{escape(reason)}. Try {escape(name_controls(option))}.</p>\n'
         yield format_command(*list_downloads(option), [*command, *option.split()])
-    yield format_softer(restored, command)
-    yield format_rougher(restored, command)
+    for question, remedies in list_remedies(restored).items():
+        if advice := "".join(format_remedy(restored, source_path, remedy) for remedy in remedies):
+            yield f'<details class="softer"><summary>{question}</summary>{advice}</details>\n'
     for note in filterfalse(UNUSED_CRF.match, restored.notes):
         yield f'<p class="note">{escape(name_controls(note))}</p>\n'
     yield "</article>\n"
 
 
-def format_softer(restored: Restored, command: Sequence[str]) -> str:
-    """Return how to make a result less sharp, folded; nothing if no model ran or the strength was chosen."""
-    if restored.model_name in ("", "none") or "--strength" in command:
-        return ""
-    softer = SOFTER_VIDEO if restored.duration_s else SOFTER_PHOTO
-    advice = f"<p>Try {escape(name_controls(' '.join(softer)))}.</p>\n" + format_command([*command, *softer])
-    return f'<details class="softer"><summary>Too sharp?</summary>{advice}</details>\n'
-
-
-def format_rougher(restored: Restored, command: Sequence[str]) -> str:
-    """Return how to make a result less smooth, folded; nothing if no model ran or those options were chosen."""
-    remedies = {}
-    if label_used_model(restored) in (label_model(DEFAULT_MODEL), label_model(BEST)):
-        remedies[KEEP_TEXTURE] = "to keep the texture and the grain of the source"
-    if restored.duration_s and restored.model_name not in ("", "none"):
-        remedies[ADD_GRAIN] = "to add fine grain"
-    advice = "".join(
-        f"<p>Try {escape(name_controls(' '.join(option)))} {purpose}.</p>\n" + format_command([*command, *option])
-        for option, purpose in remedies.items()
-        if option[0] not in command
-    )
-    return advice and f'<details class="softer"><summary>Too smooth?</summary>{advice}</details>\n'
+def format_remedy(restored: Restored, source_path: str, remedy: Remedy) -> str:
+    replaced = {SPECS[name].flag for name in (remedy.name, *remedy.dropped)}
+    kept = [
+        word for flag, words in group_words(restored.options or ()).items() if flag not in replaced for word in words
+    ]
+    command = build_report_command(source_path, restored.target, kept)
+    advice = f"Try {name_controls(' '.join(remedy.words))} {remedy.purpose}".rstrip()
+    return f"<p>{escape(advice)}.</p>\n" + format_command([*command, *remedy.words])
 
 
 def format_clip(output: Path, record: Restored) -> str:

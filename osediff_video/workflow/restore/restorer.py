@@ -29,8 +29,12 @@ from osediff_video.workflow.restore import records
 from osediff_video.workflow.restore import report as page
 from osediff_video.workflow.restore.callbacks import Callbacks
 from osediff_video.workflow.restore.choice import Choice, drop_decided
+from osediff_video.workflow.restore.corrections import recall_corrections
 from osediff_video.workflow.restore.earlier import FolderRecords, RestoreTask, suggest_for_photo
 from osediff_video.workflow.restore.files import make_absolute
+from osediff_video.workflow.restore.hdr import spare_hdr
+from osediff_video.workflow.restore.matching import find_root
+from osediff_video.workflow.restore.originals import remember_root
 from osediff_video.workflow.restore.photos import choose_for_photo, takes_best
 from osediff_video.workflow.restore.pictures import write_pictures
 from osediff_video.workflow.restore.redo import build_redo
@@ -45,7 +49,7 @@ class Restorer:
         on_done, listener, format: as in `restore`.
     models: shared with other restorers, in place of device, precision and engine.
     keeps_private: as in `Task`.
-    keeps_corrections: the suggestions that an earlier result has followed count as given, unless they are overridden.
+    keeps_corrections: the rotation, crop and other corrections of an earlier result count as given, unless overridden.
     crops_photos: False crops only videos.
     """
 
@@ -144,7 +148,8 @@ class Restorer:
             return item
         try:
             asked = self.records.add_corrections(checked.task)
-            followed = tuple(name for name in asked.chosen if name not in self.asked.chosen)
+            given = self.asked.select_for(checked.task.is_image).chosen
+            followed = tuple(name for name in asked.chosen if name not in given)
             item = replace(item, followed=followed, redo=self._list_redo(item, checked.task.target, asked))
             if (choice := self._choose(checked.task, asked)) is None:
                 return replace(item, state="skipped", summary="already 4K; --scale 1 restores it at that size")
@@ -217,6 +222,7 @@ class Restorer:
         task = outcome.task
         assert isinstance(task, RestoreTask)
         item = replace(task.item, target=task.target)
+        remember_root(self.output, find_root(item))
         if not outcome.has_result:
             return self._apply(item, outcome)
         is_new = outcome.state == MADE_NOW or bool(outcome.result and not outcome.result.already_finished)
@@ -256,8 +262,10 @@ class Restorer:
 
     def _choose(self, task: Task, asked: Settings) -> Choice | None:
         if task.is_image:
-            return choose_for_photo(task.source, asked.select_for(is_photo=True), self._uses_best)
-        return choose_for_video(task.source, task.target, asked, self.restart)
+            choice: Choice | None = choose_for_photo(task.source, asked, self._uses_best)
+        else:
+            choice = choose_for_video(task.source, task.target, asked, self.restart)
+        return choice and spare_hdr(choice, task.source, task.is_image)
 
     @cached_property
     def _uses_best(self) -> bool:
@@ -291,7 +299,8 @@ class Restorer:
         """Return the item as finished, skipped or failed."""
         with suppress(OSError):  # `run` reports it
             if (outcome.has_result or outcome.is_blocked) and (record := self.records.match(outcome.task).record):
-                item = replace(item, followed=tuple(records.get_restored(record).corrections))
+                corrections = recall_corrections(records.get_restored(record), outcome.task.is_image)
+                item = replace(item, followed=tuple(corrections))
                 if outcome.has_result:
                     item = records.recall_choice(records.recall_notes(item, record), record)
                 if outcome.state == MADE_EARLIER:
@@ -329,7 +338,7 @@ class Restorer:
             settings=settings.values,
             command=tuple(command),
             suggestions=drop_decided(choice.suggestions, asked),
-            notes=list_losses(planned.plan) if planned.plan else (),
+            notes=(*choice.notes, *(list_losses(planned.plan) if planned.plan else ())),
             seconds=planned.seconds,
             bytes=planned.bytes,
             replaces=planned.reason,

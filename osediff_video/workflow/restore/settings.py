@@ -74,6 +74,10 @@ class Settings:
         values = {name: value for name, value in self.values.items() if name != "crop"}
         return replace(self, values=values | {"crop": None} if self.preset.video.crop else values)
 
+    def keep(self, corrections: Mapping[str, Any], is_photo: bool) -> Settings:
+        """Return the settings for one file, with those of its own corrections that they leave open."""
+        return replace(self.select_for(is_photo), crops_photos=True).complete(corrections)
+
     def _list_preset_values(self) -> dict[str, Any]:
         """Return what the preset sets and no option has displaced, as a size displaces a scale."""
         effective = vars(self.image) | vars(self.video) | vars(self.encoding)

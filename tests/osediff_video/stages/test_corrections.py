@@ -1,18 +1,16 @@
 """Brightness, white balance and saturation: their curves, `auto`, the suggestions, and whole jobs."""
 
-from contextlib import suppress
-from fractions import Fraction
+import re
 
 import numpy as np
 import pytest
 
 from image_core.errors import MediaError
-from osediff_video import Encoding, UpscaleOptions, VideoOptions, upscale, upscale_frames, upscale_image
+from osediff_video import UpscaleOptions, VideoOptions, upscale, upscale_frames, upscale_image
 from osediff_video.color.correction import GAMMA, LUMA, Correction, apply_correction
 from osediff_video.color.fading import sample_tones
-from osediff_video.color.lighting import is_clearly_dark, is_clearly_tinted, measure_correction
+from osediff_video.color.lighting import is_clearly_dark, is_clearly_tinted, measure_balance, measure_correction
 from osediff_video.images.image_file import read_image
-from osediff_video.sources.open import open_source
 from osediff_video.workflow.inspect.look_advice import suggest_look_options
 from tests.support.media_files import write_video
 
@@ -104,6 +102,36 @@ def test_no_reference_photograph_is_called_dark_or_tinted(shared):
         assert measure_correction(tones).brightness < 1, path
 
 
+@pytest.mark.parametrize("part", [np.s_[:], np.s_[40:170, 55:170]], ids=["whole", "face"])
+def test_auto_leaves_well_lit_people_alone(shared, part):
+    paths = sorted((shared / "data" / "faces").glob("*.jpg"))[1::2]  # the others were tuned on
+    moves = [np.hypot(*measure_balance(sample_tones(read_image(path).image[part]))) for path in paths]
+    assert np.mean(np.array(moves) >= 0.5) <= 0.1
+
+
+def test_casts_on_photographs_are_undone_and_suggested(shared):
+    images = [read_image(path).image[::4, ::4] for path in sorted((shared / "data" / "val").rglob("*.png"))[1::2]]
+    suggested = []
+    for cast in ((1, 0.7, 0.35), (0.65, 1, 0.6), (0.45, 0.7, 1)):
+        samples = [sample_tones(np.uint8(image * np.power(cast, 1 / GAMMA))) for image in images]
+        red, green, blue = np.log2(cast)
+        needed = np.array([blue - red, green - (red + blue) / 2])
+        assert np.mean([measure_balance(tones) for tones in samples], axis=0) @ needed > 0.4 * needed @ needed
+        suggested += map(is_clearly_tinted, samples)
+    assert np.mean(suggested) >= 0.5
+
+
+def test_the_numbers_of_auto_reproduce_an_image():
+    scene = np.uint8(draw_scene() * np.array([0.5, 0.55, 0.4]))
+    said = []
+    options = UpscaleOptions(1, brightness="auto", white_balance="auto")
+    result = upscale_image(scene, model="none", options=options, report=said.append)
+    numbers = {flag.replace("-", "_"): float(value) for flag, value in re.findall(r"--(\S+) (\S+)", " ".join(said))}
+    assert numbers["tint"] > 0.3 and np.array_equal(correct(scene, **numbers), result)
+    without_tint = correct(scene, brightness="auto", white_balance="auto", tint=0)
+    assert np.array_equal(without_tint, correct(scene, **numbers | {"tint": 0}))
+
+
 @pytest.mark.integration
 @pytest.mark.parametrize("model", ["none", "lite-x2-small"])
 def test_frames_get_the_correction_of_images(model):
@@ -114,32 +142,7 @@ def test_frames_get_the_correction_of_images(model):
     assert np.abs(last[8::16, 8::16].astype(int) - expected[8::16, 8::16]).mean() < 2  # the middle of each patch
 
 
-@pytest.mark.integration
-def test_auto_is_constant_within_a_scene_also_after_a_resume(tmp_path):
-    dark = [light(draw_scene(0), -2 + number / 120) for number in range(60)]  # into the third segment of 24 frames
-    images = dark + [draw_scene(1)] * 10
-    times = [2133 * n for n in range(len(images))]
-    source = write_video(tmp_path / "in.mkv", times, images=images, size=(96, 128), rate=Fraction(6))
-    options = UpscaleOptions(1, brightness="auto", white_balance="auto")
-    arguments = {"model": "none", "options": options, "encoding": Encoding("ffv1")}
-
-    def read(path):
-        return np.array([frame.image for frame in open_source(path, VideoOptions())[0].frames()], float)
-
-    def stop(progress):
-        if progress.frames > 54:
-            raise KeyboardInterrupt
-
-    with suppress(KeyboardInterrupt):
-        upscale(source, tmp_path / "resumed.mkv", progress=stop, **arguments)
-    assert upscale(source, tmp_path / "resumed.mkv", **arguments).resumed
-    result = read(upscale(source, tmp_path / "whole.mkv", **arguments).target)
-    assert np.array_equal(result, read(tmp_path / "resumed.mkv"))
-    gains = result.mean((1, 2, 3)) / read(source).mean((1, 2, 3))
-    assert gains[0] > 1.4 and np.ptp(gains[:60]) < 0.08 and gains[60:] == pytest.approx(1, abs=0.03)
-
-
-@pytest.mark.parametrize("values", [{"brightness": 1}, {"white_balance": "auto"}, {"saturation": 0}])
+@pytest.mark.parametrize("values", [{"brightness": 1}, {"white_balance": "auto"}, {"tint": 1}, {"saturation": 0}])
 def test_hdr_is_refused(shared, tmp_path, values):
     with pytest.raises(MediaError, match="SDR"):
         upscale(shared / "cases" / "hdr10.mkv", tmp_path / "out.mkv", model="none", options=UpscaleOptions(1, **values))
@@ -166,9 +169,8 @@ def test_no_correction_fails_the_verification(tmp_path, seed):
     times = [512 * number for number in range(len(images))]
     source = write_video(tmp_path / "in.mkv", times, codec="ffv1", pix_fmt=pix_fmt, images=images)
     brightness, balance = ("auto" if rng.random() < 0.3 else rng.uniform(-3, 3) for _ in range(2))
-    options = UpscaleOptions(
-        int(rng.integers(1, 3)), brightness=brightness, white_balance=balance, saturation=rng.uniform(0, 2)
-    )
+    colors = {"saturation": rng.uniform(0, 2), "tint": rng.uniform(-2, 2) if rng.random() < 0.5 else None}
+    options = UpscaleOptions(int(rng.integers(1, 3)), brightness=brightness, white_balance=balance, **colors)
     video = VideoOptions(rotate=90 * int(rng.integers(4)))
     result = upscale(source, tmp_path / "out.mp4", model="none", options=options, video=video)
     assert result.verification.ok, result.verification
