@@ -16,7 +16,7 @@ from osediff_video.types import UPRIGHT, ColorTags
 
 ALWAYS_SDR = (b"\xff\xd8", b"II", b"MM")
 """How JPEG and TIFF begin. A folder of them is planned without decoding."""
-FOR_SDR_ONLY = ("faces", "restore_color", "brightness", "white_balance", "saturation")
+FOR_SDR_ONLY = ("faces", "restore_color", "brightness", "white_balance", "tint", "saturation")
 FOR_SDR = "{source}: {flag} is for SDR pictures, and this is HDR; leave it out"
 
 

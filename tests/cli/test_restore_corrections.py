@@ -62,10 +62,10 @@ def test_a_photograph_keeps_its_own_crop_beside_videos_and_a_video_its_rotation_
     invoke("restore", write_scene(family / "a.png"), *PLAIN[2:], "--crop", "40x64+8+16")
     invoke("restore", clip, *PLAIN[2:], "--rotate", 90)
     assert "2 finished" in invoke(*PLAIN).stdout
-    invoke(*PLAIN, "--scale", 2, "--crop", "32x48+0+0", "--format", "mkv", "--overwrite")
+    invoke(*PLAIN, "--scale", 2, "--crop", "16x16+0+0", "--format", "mkv", "--overwrite")
     assert read_frame("out/a.png").shape == (128, 80, 3)
     (video,) = (one.restored for one in read_records(Path("out")) if one.restored.target == "b.mkv")
-    assert video.corrections == {"crop": "32x48+0+0", "rotate": "90"}
+    assert video.corrections == {"crop": "16x16+0+0", "rotate": "90"}
 
 
 def test_the_report_turns_the_result_with_its_crop(family, monkeypatch):
