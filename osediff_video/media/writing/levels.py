@@ -17,6 +17,10 @@ SAMPLED = (0, 6, 12)
 """The frames of a segment that are compared."""
 
 CELLS, LEAST_CELL_PX = 8, 12
+
+MOST_RESITED = 1024 * 576
+"""Pixels. In the small cells of such a frame, the siting would move much chroma from one to the next."""
+
 MEASURE = ColorTags(BT709, BT709, BT709, False).coding(8)
 """All levels are 8-bit code values of limited-range BT.709, whatever the frame is coded in."""
 
@@ -32,7 +36,7 @@ def levels(frame: Frame, cells: tuple[int, int], rows: slice = slice(None)) -> N
     if (planes := frame.planes) is None:
         channels, coding = list(np.moveaxis(frame.image, 2, 0)), FULL_RGB.coding(8 * frame.image.itemsize)
     else:
-        if rows.step is None:  # the siting would move chroma between the cells; two fields must not be mixed
+        if rows.step is None and planes.y.size <= MOST_RESITED:  # two fields must not be mixed
             planes = planes.converted(planes.bit_depth, planes.color, (1, 1), TOP_LEFT)
         channels, coding = [planes.y, planes.u, planes.v], planes.color.coding(planes.bit_depth)
     means = [read_area_mean(channel[rows], cells[::-1]).compute() for channel in channels]

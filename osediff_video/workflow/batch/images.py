@@ -42,17 +42,19 @@ class ImageWork:
     def plan(self, estimate: bool, source_size: tuple[int, int]) -> Outcome:
         """Plan from the image's header, so that thousands take seconds. Only `strict` and a crop need all."""
         task = self.task
-        if task.video.strict:
-            check_nothing_is_lost(
-                read_source_image(task.source, task.video), task.target, task.as_published is not None
-            )
+        notes: tuple[str, ...] = ()
+        if task.video.strict or (task.video.crop and estimate):
+            file = read_source_image(task.source, task.video)
+            if task.video.strict:
+                check_nothing_is_lost(file, task.target, task.as_published is not None)
+            source_size = file.image.shape[0], file.image.shape[1]
+            notes = file.notes if task.video.crop and estimate else ()
         planned = self._describe(source_size if all(source_size) else read_framed_size(task.source, task.video))
+        planned = replace(planned, notes=notes)
         if max(planned.size) > LONGEST_UNCHECKED_PX:
             check_size_fits(self.task.target, planned.size)
         if not estimate:
             return planned
-        if task.video.crop:
-            planned = replace(planned, notes=read_source_image(task.source, task.video).notes)
         factor = factor_between(planned.source_size, planned.size)
         model = self.models.load_for_factor(self.task, self.listener.show_message, factor)
         seconds = self.models.estimator.estimate_image(planned.source_size, planned.size, model)

@@ -328,6 +328,7 @@ class Restorer:
             command.append("--overwrite")
         if self.restart and not is_photo:
             command.append("--restart")
+        losses = list_losses(planned.plan) if planned.plan else planned.notes
         return replace(
             item,
             state="planned",
@@ -338,7 +339,7 @@ class Restorer:
             settings=settings.values,
             command=tuple(command),
             suggestions=drop_decided(choice.suggestions, asked),
-            notes=(*choice.notes, *(list_losses(planned.plan) if planned.plan else ())),
+            notes=(*choice.notes, *losses),
             seconds=planned.seconds,
             bytes=planned.bytes,
             replaces=planned.reason,

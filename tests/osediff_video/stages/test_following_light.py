@@ -17,7 +17,8 @@ from osediff_video import (
     upscale_frames,
     upscale_image,
 )
-from osediff_video.color.following import follow_light
+from osediff_video.color.correction import GAMMA
+from osediff_video.color.following import WANDER, follow_light
 from osediff_video.sources.open import open_source
 from tests.osediff_video.stages.test_corrections import draw_scene, light
 from tests.support.media_files import write_video
@@ -81,7 +82,8 @@ def test_a_walk_into_daylight_is_even(tmp_path):
     source, result = run(tmp_path, WALK)
     levels = result.mean((1, 2, 3))
     assert np.abs(result[-8 * RATE :] - source[-8 * RATE :]).mean() < 3
-    assert levels == pytest.approx(list(map(correct, source)), abs=5) and np.abs(np.diff(levels)).max() < 3
+    assert levels == pytest.approx(list(map(correct, source)), rel=2 ** (WANDER / 2 / GAMMA) - 1 + 0.01)
+    assert np.abs(np.diff(levels)).max() < 3
     assert result.mean((1, 2)) / levels[:, None] == pytest.approx(1, abs=0.06)
 
 
