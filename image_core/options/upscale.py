@@ -186,7 +186,8 @@ class UpscaleOptions(RemembersArguments):
     )
     tint: float | None = option(
         None, help="Make the source greener or more magenta, in stops: about 0.5 takes the green out of fluorescent "
-        "light.", unset="0, or what --white-balance auto finds", range=(-2, 2), per_scene=True, stage="correct the tint",
+        "light.", unset="0, or what --white-balance auto finds", range=(-2, 2), per_scene=True,
+        stage="correct the tint",
     )
     saturation: float = option(
         1.0, help="Multiply the saturation of the source; 0 is black and white.", range=(0, 3), per_scene=True,
