@@ -1,6 +1,5 @@
 """Carry out a request by the public API, and say in lines how it ended."""
 
-import math
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -158,8 +157,7 @@ def describe_outcome(ended: osediff_video.Outcome, told: list[str]) -> Outcome:
     plan = ended.plan
     summary = summarize(plan)
     damage = "; the source is damaged, see the log" * bool(ended.result.faults)
-    first = math.ceil((plan.options.start_s or 0) * plan.info.frame_rate)
-    span_s = float(first / plan.info.frame_rate), float(ended.result.frames / plan.encoder.rate)
+    span_s = float(plan.options.start_s or 0), float(ended.result.frames / plan.encoder.rate)
     line = f"{summary.output}, {summary.codec}, {made}{damage}"
     return Outcome(True, (*lines, *ended.notes), line, span_s)
 

@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from osediff_video.files.suffixes import PIPE
+from osediff_video.media.cut import measure_rounding
 from osediff_video.media.demuxing.timeline import FIELD_PICTURES, LONGEST_REORDERING
 from osediff_video.media.reading.packet_times import PacketTimes, read_packet_times
 from osediff_video.media.reading.reader import VideoSource
@@ -81,10 +82,13 @@ def find_gaps(
         return []
     first_s, last_s = list_times(plan, segments)[[0, -1]]
     start_s, end_s = select_range(plan)
+    times = np.unique(stored.frames)
+    is_late = first_s > start_s + float(measure_rounding(plan.info.frame_rate)) + ROUNDING_S
+    if is_late and plan.options.start_s and plan.starts_on_screen:
+        start_s = times[times <= start_s].max(initial=-math.inf)  # the frame on screen
     if stored.first_s is not None:
         start_s = max(start_s, min(stored.first_s, first_s))
     has_end = has_end and not faults.cut_short
-    times = np.unique(stored.frames)
     times = times[times >= (first_s if segments[0].index else start_s)]
     times = times[times < (end_s if has_end else last_s)]
     times = times[measure_distances(times, np.sort(faults.lost) * float(plan.info.time_base)) > ROUNDING_S]

@@ -1,6 +1,8 @@
 """Turn finished segments into the result, check it, and let it appear by one rename."""
 
 import errno
+import math
+from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
 from fractions import Fraction
@@ -22,8 +24,8 @@ from osediff_video.job.ending import CompleteRecord, copy_date, place_result
 from osediff_video.job.folder import Job
 from osediff_video.job.gaps import drop_gaps
 from osediff_video.job.result_record import ResultRecord
-from osediff_video.job.track import Track, video_track
-from osediff_video.media.appearance import level_differences, tag_differences, time_differences
+from osediff_video.job.track import Track, clip_track, snap_cut, video_track
+from osediff_video.media.appearance import level_differences, reach_s, tag_differences, time_differences
 from osediff_video.media.audio_changes import list_audio_differences
 from osediff_video.media.cut import Cut
 from osediff_video.media.demuxing.restarts import has_restarts
@@ -85,12 +87,14 @@ def finish_job(plan: VideoPlan, job: Job, progress: PassProgress, complete: Comp
             "removed. Check the disk, then run the job again to compute them"
         )
     faults, gaps = add_gaps(plan, faults, gaps)
-    cut = cut_of(plan, segments)
+    cut = plan.cut
     made = describe(job.manifest.settings["model"], plan.info.height, plan.height) if plan.options.record else None
     part = job.folder / f"result{plan.suffix}"
     notes = combing_notes(plan)
     if plan.is_video:
         track, track_notes = video_track(plan, job.folder, segments, progress)
+        cut = snap_cut(cut, track)
+        track = clip_track(track, cut)
         announce("writing the result")
         assembled = join_segments(assembly_of(plan, track, cut, jumps, made), part, plan)
         job.check_sources()  # the verification reads the same streams again
@@ -161,7 +165,7 @@ def gather_companions(
     companions = Companions(plan.target, plan.path)
     with doing("writing what goes beside the result"):
         if plan.copies_companions:
-            companions.follow(part, cut.since(plan.info.zero_s), plan.options, folder)
+            companions.follow(part, plan.cut.since(plan.info.zero_s), plan.options, folder)
         files = extract_streams(plan.path, streams, cut, jumps, folder)
         has_captions = CAPTIONS in plan.info.extras and not holds_captions(plan.encoder.codec, plan.suffix)
         if has_captions and isinstance(plan.source, VideoSource):
@@ -171,21 +175,14 @@ def gather_companions(
     return companions
 
 
-def cut_of(plan: VideoPlan, segments: list[Segment]) -> Cut:
-    """Return the part of the source that the segments cover: a selected one begins with its first frame."""
-    options, info = plan.options, plan.info
-    end_s = None if options.end_s is None else options.end_s + info.begins_s
-    if not options.start_s:  # --start 0 is the beginning, with its sound and time code
-        return Cut(None, end_s, info.zero_s, options.slowdown)
-    return Cut(min(segments[0].order) * plan.encoder.time_base / options.slowdown, end_s, slowdown=options.slowdown)
-
-
 def export_images(
     plan: VideoPlan, folder: Path, segments: list[Segment], part: Path, made: str | None, progress: PassProgress
 ) -> None:
     """Decode the segments to a GIF or a folder of frames. made: what was done. Raises OutputError or MediaError."""
     if plan.suffix:
-        export_gif(folder, segments, plan.encoder, part, with_record(gif_tags(plan.path), made), progress)
+        track = clip_track(Track(segments, folder, plan.encoder.time_base, plan.encoder.rate), plan.cut)
+        encoder = replace(plan.encoder, time_base=track.time_base)
+        export_gif(folder, track.segments, encoder, part, with_record(gif_tags(plan.path), made), progress)
     else:
         export_folder(folder, segments, plan.encoder, part, plan.kept_names, find_sampling(plan.info), progress)
 
@@ -251,6 +248,8 @@ def verify_result(
     if plan.path != PIPE and isinstance(source, VideoSource) and not faults.moved:
         is_whole = not faults.is_partial and cut.end_s is None
         differences += time_differences(source, stored, coarse, is_whole, plan.is_retimed)
+        if not faults:
+            differences += end_differences(source, stored, track, cut)
     # a damaged source need not decode the same way twice, and a comparison has no levels of its own to keep
     if plan.path != PIPE and check.ok and not faults and not isinstance(source, Comparison):
         moved_s = check.shift_s - shift * track.time_base - track.earlier_s
@@ -258,6 +257,16 @@ def verify_result(
             source, result, segments, plan.encoder, moved_s, plan.segment_frames, cut.slowdown
         )
     return replace(check, differences=(*check.differences, *differences))
+
+
+def end_differences(source: VideoSource, stored: PacketTimes, track: Track, cut: Cut) -> Iterator[str]:
+    """Yield a phrase if the video does not last until the end that was asked for, although the source does."""
+    if cut.end_s is None or stored.restarts or max(stored.frames, default=-math.inf) < cut.end_s:
+        return
+    last = track.segments[-1]
+    early_s = cut.end_s - (max(last.order) + last.last_duration) * track.time_base / cut.slowdown
+    if abs(early_s) > reach_s(source):
+        yield f"the video ends {abs(float(early_s)):.2f} s {'before' if early_s > 0 else 'after'} --end"
 
 
 def report_gaps(check: Verification | None, frames: int, plan: VideoPlan, gaps: list[Gap]) -> Verification:

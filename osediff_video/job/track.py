@@ -1,11 +1,13 @@
 """Prepare the video track of a result from a job's segments: one header, the asked bitrate, and an even clock."""
 
+import math
 import shutil
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 
 from image_core.errors import OutputError
+from osediff_video.media.cut import Cut, measure_rounding
 from osediff_video.media.writing.constant_rate import at_constant_rate, constant_rate
 from osediff_video.media.writing.headers import share_header
 from osediff_video.media.writing.reencode import PassProgress, reencode
@@ -47,6 +49,37 @@ def video_track(
     whole, notes = reencode(segments, folder, plan.encoder, into, progress)
     track, remarks = evenly_timed(plan, [whole], into)
     return track, remarks + notes + [f"{MIXED}: they were encoded again as one"] * is_mixed
+
+
+def clip_track(track: Track, cut: Cut) -> Track:
+    """Return the track with its first frame beginning at the cut's start, and its last one shortened to the end."""
+    finer = math.ceil(track.time_base / MILLISECOND)  # the clock of an AVI counts whole frames
+    base = track.time_base / finer
+    rounding = math.ceil(measure_rounding(track.rate) / base)
+    given = sorted(pts for segment in track.segments for pts in segment.order)
+    edges = [pts * finer for pts in (*given, given[-1] + track.segments[-1].last_duration)]
+    clipped = edges.copy()
+    if cut.start_s is not None and (start := cut.shift_result(base)) != edges[0]:
+        clipped[0] = start
+        for number in range(1, len(edges)):
+            if edges[number] >= clipped[number - 1] + rounding:
+                break
+            clipped[number] = clipped[number - 1] + rounding  # an even clock or a user's stage has put it earlier
+    if cut.end_s is not None and (end := round(cut.end_s * cut.slowdown / base)) < edges[-1] - rounding:
+        clipped[-1] = max(end, clipped[-2] + rounding)
+    if clipped == edges:
+        return track
+    times = dict(zip(given, clipped, strict=False))
+    segments = [replace(segment, order=tuple(times[pts] for pts in segment.order)) for segment in track.segments]
+    segments[-1] = replace(segments[-1], last_duration=clipped[-1] - clipped[-2])
+    return replace(track, segments=segments, time_base=base)
+
+
+def snap_cut(cut: Cut, track: Track) -> Cut:
+    """Return the cut with the time of the first frame if its start differs only by rounding, so that it stays whole."""
+    first_s = min(track.segments[0].order) * track.time_base / cut.slowdown
+    is_near = cut.start_s is not None and abs(first_s - cut.start_s) <= measure_rounding(track.rate * cut.slowdown)
+    return replace(cut, start_s=first_s) if is_near else cut
 
 
 def create_empty_folder(folder: Path) -> Path:

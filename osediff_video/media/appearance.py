@@ -109,7 +109,8 @@ def source_frames(source: Source, position: int, times: Sequence[int]) -> Iterat
     if not isinstance(source, VideoSource):
         return itertools.islice(source.frames(position), len(times))
     start_s, end_s = (pts * source.info.time_base for pts in (times[0], times[-1]))
-    return VideoSource(source.info, start_s=start_s - reach_s(source), end_s=end_s + reach_s(source)).frames()
+    reach = reach_s(source)
+    return VideoSource(source.info, start_s=start_s - reach, end_s=end_s + reach, starts_on_screen=True).frames()
 
 
 def compare_cell_means(

@@ -1,7 +1,10 @@
 """Describe the part of a source that is selected, on the clock of the source."""
 
-from dataclasses import dataclass
+import math
+from dataclasses import dataclass, replace
 from fractions import Fraction
+
+from osediff_video.types import MILLISECOND, Frame, VideoInfo
 
 
 @dataclass(frozen=True)
@@ -45,5 +48,26 @@ class Cut:
         """Return the same for times on the result's clock."""
         return self.shift(time_base / self.slowdown)
 
+    def clip(self, frame: Frame, time_base: Fraction) -> Frame:
+        """Return a frame of the result, shortened to this part as far as its clock allows."""
+        tick_s = time_base / self.slowdown
+        pts = frame.pts if self.start_s is None else max(frame.pts, math.floor(self.start_s / tick_s))
+        end = frame.pts + frame.duration
+        end = end if self.end_s is None else min(end, math.ceil(self.end_s / tick_s))
+        return replace(frame, pts=pts, duration=max(1, end - pts)) if self.is_part else frame
+
 
 WHOLE = Cut()
+
+
+def select_cut(info: VideoInfo, start_s: Fraction | None, end_s: Fraction | None, slowdown: Fraction) -> Cut:
+    """Return the part between two times that count from the first frame."""
+    end_s = None if end_s is None else end_s + info.begins_s
+    if not start_s:  # --start 0 is the beginning, with its audio and timecode
+        return Cut(None, end_s, info.zero_s, slowdown)
+    return Cut(start_s + info.begins_s, end_s, slowdown=slowdown)
+
+
+def measure_rounding(frame_rate: Fraction) -> Fraction:
+    """Return the seconds by which a time may miss that of a frame, since users and containers round."""
+    return min(MILLISECOND, 1 / (4 * frame_rate))

@@ -24,18 +24,26 @@ from osediff_video.types import Crop, VideoInfo, Window
 def recover_detected(settings: Mapping[str, Any], source: Path) -> dict[str, Any] | None:
     """Return a job's `Detected` as it is stored; None where today's detectors made the job. Raises MediaError."""
     if settings.get("detection", 1) > 1:
-        return None
+        return detect_again(settings, source) if settings.get("start_s") else None  # a trim keeps its first frame
     deinterlacer = None
     if source.is_file() and not is_animation(source):
         deinterlacer = recover_deinterlacer(settings, probe(source, samples_size=False))
     window = None
     if settings.get("crop") == AUTO_CROP:
-        part = {name: settings[name] for name in ("size", "start_s", "end_s", "fps")}
-        part |= {name: Fraction(part[name]) for name in ("start_s", "end_s", "fps") if part[name] is not None}
-        options = VideoOptions(deinterlace="off", allow_damaged=True, **part)
+        options = VideoOptions(deinterlace="off", allow_damaged=True, **read_part(settings))
         changed_ns = source.stat().st_mtime_ns if source.exists() else 0  # it may be a pattern of frames
         window = recover_window(source, changed_ns, options)
     return asdict(Detected(deinterlacer, window))
+
+
+def detect_again(settings: Mapping[str, Any], source: Path) -> dict[str, Any]:
+    opened, _ = open_source(source, VideoOptions(crop=settings.get("crop"), allow_damaged=True, **read_part(settings)))
+    return asdict(Detected(getattr(opened, "deinterlace", None), opened.info.window, samples_size=True))
+
+
+def read_part(settings: Mapping[str, Any]) -> dict[str, Any]:
+    part = {name: settings[name] for name in ("size", "start_s", "end_s", "fps")}
+    return part | {name: Fraction(part[name]) for name in ("start_s", "end_s", "fps") if part[name] is not None}
 
 
 def recover_deinterlacer(settings: Mapping[str, Any], info: VideoInfo) -> Deinterlacer | None:

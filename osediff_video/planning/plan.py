@@ -14,6 +14,7 @@ from image_core.reporting.activity import doing
 from osediff_video.files.privacy import find_guards
 from osediff_video.files.suffixes import CONTAINERS, HOLD_ROTATION, PIPE, ending
 from osediff_video.files.target import check_target
+from osediff_video.media.cut import Cut, select_cut
 from osediff_video.media.demuxing.programme import find_programme
 from osediff_video.media.file_metadata import list_animation_losses
 from osediff_video.media.recording import NO_RECORDING, Recording, find_recording
@@ -68,6 +69,7 @@ class VideoPlan:
     scale, split: as they were asked for.
     is_private: the result and the unfinished work are closed to those who cannot read the source.
     copies_companions: the subtitles and other files beside the source follow it.
+    starts_on_screen: as in `Detected`.
     """
 
     source: Source
@@ -91,6 +93,7 @@ class VideoPlan:
     split: Split | None = None
     is_private: bool = False
     copies_companions: bool = True
+    starts_on_screen: bool = True
     waits: Waits = Waits()  # noqa: RUF009 - frozen
 
     @property
@@ -101,6 +104,11 @@ class VideoPlan:
     def source_format(self) -> Format:
         """Return the format of the decoded frames."""
         return get_format(self.info)
+
+    @property
+    def cut(self) -> Cut:
+        """Return the part of the source that is asked for."""
+        return select_cut(self.info, self.options.start_s, self.options.end_s, self.options.slowdown)
 
     @property
     def upscaled_size(self) -> tuple[int, int]:
@@ -160,7 +168,8 @@ class VideoPlan:
 
 def get_detected(plan: VideoPlan) -> Detected:
     """Return how the source of a plan is deinterlaced and cropped."""
-    return Detected(getattr(plan.source, "deinterlace", None), plan.info.window, samples_size=True)
+    deinterlacer = getattr(plan.source, "deinterlace", None)
+    return Detected(deinterlacer, plan.info.window, samples_size=True, starts_on_screen=plan.starts_on_screen)
 
 
 def deciding_factor(plan: VideoPlan) -> float:
@@ -287,6 +296,7 @@ def plan_opened(
         split=order.split,
         is_private=order.has_private_result,
         copies_companions=order.copies_companions,
+        starts_on_screen=order.detected is None or order.detected.starts_on_screen,
     )
 
 

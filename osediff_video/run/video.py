@@ -258,7 +258,10 @@ def run_pipe(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress],
         for done, (_, frame) in enumerate(frames, 1):
             if done == 1:
                 announce("")
-            yield replace(frame, pts=done - 1, duration=1) if plan.options.pipe_format == "y4m" else frame
+            if plan.options.pipe_format == "y4m":
+                yield replace(frame, pts=done - 1, duration=1)
+            else:
+                yield plan.cut.clip(frame, plan.encoder.time_base)
             if pace:
                 pace.clock.written(done - 1)
             pass_on(Progress(done, total, watch.read()))

@@ -99,10 +99,18 @@ class Comparison:
 
     Where the second has more frames at a higher rate, or was not deinterlaced to double rate as the first is, each of
     its frames is paired with what the first shows at that time.
-    slowdown: of the second.
+    slowdown: of the second. start_s: the time on the first one's clock at which the second begins.
     """
 
-    def __init__(self, first: Source, second: Source, layout: Layout, slowdown: Fraction = Fraction(1)) -> None:
+    def __init__(
+        self,
+        first: Source,
+        second: Source,
+        layout: Layout,
+        slowdown: Fraction = Fraction(1),
+        start_s: Fraction | None = None,
+    ) -> None:
+        self.start_s = start_s
         self.first, self.second, self.layout, self.slowdown = first, second, layout, slowdown
         a, b = first.info, second.info
         counts = a.frame_count_estimate or 0, b.frame_count_estimate or math.inf  # an image sequence has any rate
@@ -164,7 +172,9 @@ class Comparison:
             while shown is None or left_s <= MILLISECOND:
                 if (shown := next(firsts, None)) is None:
                     return
-                left_s += shown.duration * self.first.info.time_base * self.slowdown
+                tick_s = self.first.info.time_base
+                passed_s = 0 if self.start_s is None else max(0, self.start_s - shown.pts * tick_s)
+                left_s += (shown.duration * tick_s - passed_s) * self.slowdown
             yield shown, frame
             left_s -= frame.duration * self.second.info.time_base
 
@@ -175,4 +185,5 @@ def open_comparison(first: Path, second: Path, layout: Layout, first_part: Video
         raise MediaError(f"{first}: compared with itself; name two files")
     part, shown = first_part or VideoOptions(), open_source(second, VideoOptions())[0]
     source = open_source(first, part)[0]
-    return Comparison(source, shown, layout, part.slowdown)
+    start_s = part.start_s + source.info.begins_s if part.start_s else None
+    return Comparison(source, shown, layout, part.slowdown, start_s)

@@ -13,8 +13,10 @@ class Detected:
     """Hold what `--deinterlace auto` and `--crop auto` chose for a source. A job keeps it, whatever is found later.
 
     samples_size: as in `probe`. Jobs up to 0.11.0 took the size of the first frame.
+    starts_on_screen: as in `VideoSource`. Jobs up to 0.13.0 number their frames from the next one.
     """
 
     deinterlacer: "Deinterlacer | None"
     window: "Window | None"
     samples_size: bool = False
+    starts_on_screen: bool = False

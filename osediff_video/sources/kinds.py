@@ -42,8 +42,8 @@ SYSTEM_FOLDERS = {
     "thmbnl", "system volume information", "lost+found",
 }  # fmt: skip
 """Recycle bins, snapshots, thumbnails and the like, in lower case."""
-DERIVED = (".osediff", ".lrdata", ".lrv", ".lrf")
-"""Suffixes of unfinished work, Lightroom's previews, and the small copies that action cameras write."""
+DERIVED = (".osediff", ".lrdata", ".trickplay", ".lrv", ".lrf")
+"""Suffixes of unfinished work, the previews of Lightroom and Jellyfin, and the small copies of action cameras."""
 PHOTO_LIBRARIES = (".photoslibrary", ".photolibrary", ".aplibrary", ".migratedphotolibrary")
 ORIGINALS = ("originals", "masters")
 

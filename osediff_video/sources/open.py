@@ -8,6 +8,7 @@ from pathlib import Path
 from image_core.errors import MediaError
 from osediff_video.files.disc_images import part_advice, refuse_disc
 from osediff_video.files.suffixes import PIPE, is_photo
+from osediff_video.media.cut import measure_rounding
 from osediff_video.media.file_tags import find_made, timecode_at
 from osediff_video.media.probe import as_coded, probe
 from osediff_video.media.projection import read_projection
@@ -23,7 +24,7 @@ from osediff_video.sources.detected import Detected
 from osediff_video.sources.folder import FolderSource, is_sequence
 from osediff_video.sources.interlacing import choose_deinterlacer, deinterlaced_info, follows_combs
 from osediff_video.sources.no_effect import without_effect
-from osediff_video.types import Remark, Source, VideoInfo
+from osediff_video.types import MILLISECOND, Remark, Source, VideoInfo
 from osediff_video.types.color import UNSAID
 
 
@@ -36,16 +37,19 @@ def open_source(
     detected: takes the place of what `deinterlace` and `crop` find when they are "auto".
     """
     refuse_disc(path)
+    on_screen = bool(options.start_s) and (detected is None or detected.starts_on_screen)
     if is_sequence(path):
         mixed, damaged = options.size is not None, options.allow_damaged
-        source = FolderSource(
-            path, options.fps, options.start_s, options.end_s, mixed_sizes=mixed, allow_damaged=damaged
-        )
+        first_s = count_skipped(options, options.fps) / options.fps if on_screen else options.start_s
+        source = FolderSource(path, options.fps, first_s, options.end_s, mixed_sizes=mixed, allow_damaged=damaged)
         whole = replace(source.info, duration_s=float((source.first + len(source.paths)) / options.fps))
         notes = [*source.notes, *without_effect(whole, options, of_images=True)]
         return with_geometry(source, notes, options, detected)
     if is_animation(path):
         animation = AnimationSource(path, options.start_s, options.end_s)
+        if on_screen and animation.start_s < (animation.info.duration_s or 0):
+            starts_s = (start_ms * MILLISECOND for start_ms in animation.starts_ms)
+            animation.start_s = max(time_s for time_s in starts_s if time_s <= animation.start_s)
         return with_geometry(animation, [*without_effect(animation.info, options, of_images=True)], options, detected)
     info = probe(path, samples_size=detected is None or detected.samples_size)
     is_still = is_photo(path) and info.container != "apng"
@@ -92,6 +96,7 @@ def open_source(
         deinterlace=deinterlacer,
         strict=options.strict,
         follows_combs=watched,
+        starts_on_screen=on_screen,
     )
     return video, notes
 
@@ -112,6 +117,11 @@ def frames_within(info: VideoInfo, options: VideoOptions) -> int | None:
     count, rate = info.frame_count_estimate, info.frame_rate
     if abs(rate * info.duration_s - count) > 1:  # a variable rate: take its average
         rate = count / Fraction(info.duration_s)
-    # a frame belongs to the part if it begins in it
     end = count if options.end_s is None else math.ceil(min(Fraction(count), options.end_s * rate))
-    return max(1, end - math.ceil((options.start_s or 0) * rate))
+    return max(1, end - count_skipped(options, rate))
+
+
+def count_skipped(options: VideoOptions, rate: Fraction) -> int:
+    """Return how many frames of a constant rate come before the one that is on screen at the start."""
+    number = math.floor(((options.start_s or 0) + measure_rounding(rate)) * rate)
+    return number if options.end_s is None else min(number, math.ceil(options.end_s * rate) - 1)

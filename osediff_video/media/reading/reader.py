@@ -28,6 +28,7 @@ from osediff_video.media.container import (
     ticks,
     video_stream,
 )
+from osediff_video.media.cut import measure_rounding
 from osediff_video.media.deinterlace import CONTEXT_FRAMES, Deinterlacer, without_combs
 from osediff_video.media.demuxing.holes import Holes
 from osediff_video.media.demuxing.programme import find_programme
@@ -55,6 +56,7 @@ class VideoSource:
     info: its unit of time is the file's or a part of it. deinterlace: how to make images of fields; None leaves frames
     as they are. strict: what changes in mid-video is an error.
     follows_combs: without `deinterlace`, sections that are interlaced all the same are deinterlaced at single rate.
+    starts_on_screen: a frame that began before `start_s` and is still shown comes first, with its own time.
     """
 
     def __init__(
@@ -66,10 +68,12 @@ class VideoSource:
         deinterlace: Deinterlacer | None = None,
         strict: bool = False,
         follows_combs: bool = False,
+        starts_on_screen: bool = False,
     ) -> None:
         self.info, self.faults = info, Faults()
         self.start_s, self.end_s, self.deinterlace, self.strict = start_s, end_s, deinterlace, strict
         self.follows_combs = follows_combs
+        self.starts_on_screen = starts_on_screen
         self.programme = find_programme(info.path)  # for other processes, which have not read all of the file
         self.combed: tuple[int, int] | None = None
         self.jumps: list[Jump] = []
@@ -123,11 +127,15 @@ class VideoSource:
             if held is None:
                 raise MediaError(f"{info.path}: holds no frame that can be decoded{self.in_range()}")
             if count >= skip:
-                result = convert(*held, max(held[0].frame.duration or usual, (self.stays_until or 0) - held[1]))
+                result = convert(*held, self.measure_last(*held))
                 self.last_sign = math.inf
                 yield result
         finally:
             self.last_sign = math.inf
+
+    def measure_last(self, image: Progressive, pts: int) -> int:
+        """Return how long the last frame that is read lasts."""
+        return max(image.frame.duration or self.usual_ticks, (self.stays_until or 0) - pts)
 
     def in_range(self) -> str:
         if self.start_s is None and self.end_s is None:
@@ -148,22 +156,32 @@ class VideoSource:
 
     def timed_frames(self, start_s: Fraction | None) -> Iterator[TimedProgressive]:
         """Yield decoded frames from `start_s` to the selected end."""
-        base, started = self.info.time_base, False
+        on_screen = self.starts_on_screen and start_s == self.start_s
+        base = self.info.time_base
+        rounding_s = measure_rounding(self.info.frame_rate)
         time_s: Fraction | None = None
         counted: int | None = 0  # until a frame has a time, which those of raw streams never have
+        shown: tuple[Progressive, int] | None = None  # the latest before the start
         for image, pts in self.from_start(start_s, seek=True):
             if pts is not None:
                 counted = None
             elif counted is not None:
                 pts, counted = counted, counted + (image.frame.duration or self.usual_ticks)
             time_s = time_s if pts is None else pts * base  # a frame without a time follows the one before
-            if start_s is not None and not started:
-                if time_s is not None and time_s < start_s:
+            is_late = self.end_s is not None and time_s is not None and time_s >= self.end_s
+            if start_s is not None and time_s is not None:
+                if time_s < start_s:
+                    shown = (image, round(time_s / base)) if on_screen else None
                     continue
-                started = True
-            if self.end_s is not None and time_s is not None and time_s >= self.end_s:
+                if shown and (is_late or time_s > start_s + rounding_s):
+                    yield shown
+            start_s = shown = None
+            if is_late:
+                self.stays_until = math.ceil((self.end_s or 0) / base)
                 return
             yield image, pts
+        if shown and start_s is not None and (shown[1] + self.measure_last(*shown)) * base > start_s + rounding_s:
+            yield shown
 
     def from_start(self, start_s: Fraction | None, seek: bool) -> Iterator[TimedProgressive]:
         """Yield all frames, or with `seek` at least those from `start_s` on."""

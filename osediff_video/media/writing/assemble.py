@@ -117,7 +117,7 @@ def assemble(assembly: Assembly, part: Path, suffix: str) -> Assembled:
             fields = add_video_fields(video, assembly) if container_format in ("matroska", "webm") else None
             output.start_encoding()
             payload = PayloadDigest(first.streams.video[0])
-            for packet in video_packets(assembly):
+            for packet in video_packets(assembly, container_format in MOVIES):
                 payload.update(packet)
                 if others is not None and packet.dts is not None:
                     others.mux_until(packet.dts * assembly.time_base)
@@ -244,7 +244,7 @@ def add_video_copy(output: OutputContainer, template: VideoStream, assembly: Ass
     return video
 
 
-def video_packets(assembly: Assembly) -> Iterator[Packet]:
+def video_packets(assembly: Assembly, is_movie: bool = False) -> Iterator[Packet]:
     """Yield the packets of all segments in a row, with new presentation and decoding times.
 
     Independently encoded segments cannot simply follow each other: with B-frames the decoding times of the second
@@ -254,11 +254,15 @@ def video_packets(assembly: Assembly) -> Iterator[Packet]:
     segments, shift = assembly.segments, assembly.cut.shift_result(assembly.time_base)
     delay = max(segment.delay for segment in segments)
     times = sorted(pts - shift for segment in segments for pts in segment.order)
-    step = times[1] - times[0] if len(times) > 1 else 1
-    before = [times[0] - step * number for number in range(delay, 0, -1)]
-    decode = iter(before + times)
     ends = {a: b - a for a, b in itertools.pairwise(times)}
     ends[times[-1]] = segments[-1].last_duration
+    lead = delay * (times[1] - times[0] if len(times) > 1 else 1)
+    if is_movie and assembly.cut.is_part and len(times) > delay:
+        # MP4 measures its length in decoding times, which must make up for the shortened frames at the two ends
+        decoded_until = times[-1 - delay] + ends[segments[-1].order[-1] - shift]
+        lead = max(delay, times[-1] + ends[times[-1]] - decoded_until)
+    before = [times[0] - lead * number // delay for number in range(delay, 0, -1)]
+    decode = iter(before + times)
     for segment in segments:
         path = segment.file(assembly.folder)
         with open_container(path, packets_only=True) as container:

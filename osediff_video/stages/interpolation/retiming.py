@@ -2,9 +2,11 @@
 
 import copy
 import math
+from bisect import bisect_left, bisect_right
 from dataclasses import dataclass, replace
 from fractions import Fraction
 
+from osediff_video.media.cut import WHOLE, Cut, measure_rounding, select_cut
 from osediff_video.options.parsing import MOST_RATE, exact_rate
 from osediff_video.options.video import VideoOptions
 from osediff_video.stage import Format
@@ -52,6 +54,7 @@ class Clock:
 
     A whole factor divides each source frame, so a variable rate stays variable. A rate counts from the first frame.
     tick_s: of the source. first: the video's first frame. is_film: its frames may last two and three fields in turn.
+    cut: a trim, which may begin and end within a source frame.
     """
 
     factor: int | None
@@ -59,6 +62,7 @@ class Clock:
     tick_s: Fraction
     first: Frame
     is_film: bool
+    cut: Cut = WHOLE
 
     def start(self, frame: Frame, previous: Frame | None) -> Fraction:
         """Return when a source frame begins. Soft pulldown is evened out, or its judder would be interpolated."""
@@ -78,6 +82,14 @@ class Clock:
         after = max(first + 1, round(end)) if is_last else math.ceil(end)
         return [self.time(number) for number in range(first, after + 1)]
 
+    def select_times(self, times: list[Fraction], keeps_one: bool) -> list[Fraction]:
+        """Return those of `times` whose frames are shown within the cut. keeps_one: also if it comes too late."""
+        rounding_s = measure_rounding(self.rate)
+        first = 0 if self.cut.start_s is None else bisect_right(times, self.cut.start_s + rounding_s) - 1
+        first = max(0, min(first, len(times) - 2))
+        end = len(times) if self.cut.end_s is None else bisect_left(times, self.cut.end_s - rounding_s)
+        return times[first : max(end, first + keeps_one) + 1]
+
     def number(self, time_s: Fraction) -> Fraction:
         return (time_s - self.first.pts * self.tick_s) * self.rate
 
@@ -95,4 +107,6 @@ def make_clock(options: VideoOptions, source: Source, frame: Frame) -> Clock:
     """Return the clock for a run that begins with this frame. A resumed one reads the video's first frame again."""
     first, info = next(copy.copy(source).frames()) if frame.index else frame.source, source.info
     rate, factor = choose_rate(info.frame_rate, options)
-    return Clock(factor, rate, info.time_base, first, info.codec == "mpeg2video" or round(info.frame_rate) == 24)
+    is_film = info.codec == "mpeg2video" or round(info.frame_rate) == 24
+    cut = select_cut(info, options.start_s, options.end_s, options.slowdown)
+    return Clock(factor, rate, info.time_base, first, is_film, cut)

@@ -76,8 +76,10 @@ class Interpolation(Stage):
         for near in slide_window(map(make_entry, frames), self.context):
             if near[0].is_return:
                 return
-            own, times = near[0].frame, self.list_times(near)
-            is_empty, is_cut = len(times) < 2 and (is_empty or own.index % self.segment_frames == 0), own.cut
+            own = near[0].frame
+            needs_frame = is_empty or own.index % self.segment_frames == 0
+            times = near[0].moment.clock.select_times(self.list_times(near), keeps_one=needs_frame)
+            is_empty, is_cut = len(times) < 2 and needs_frame, own.cut
             if is_empty and (own.index + 1) % self.segment_frames == 0:  # a job cannot have an empty segment
                 times = [own.pts * self.source.time_base, near[1].moment.start_s]
             captions.append(own.captions)

@@ -1,8 +1,6 @@
 """Look at a video or an image before the work: what would become of it, and how it looks at one moment."""
 
-from collections import deque
-from collections.abc import Callable, Iterator
-from contextlib import suppress
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
@@ -30,8 +28,9 @@ from osediff_video.sources.animation import is_single_image
 from osediff_video.sources.names import resolved_label
 from osediff_video.sources.open import open_source
 from osediff_video.sources.still_image import read_source_image
+from osediff_video.types import Frame, VideoInfo
 
-LONGEST_FRAME_S = 1
+END_MARGIN_S = Fraction(1, 50)  # the time at which a video ends, perhaps rounded, still has its last frame
 
 
 @dataclass(frozen=True)
@@ -172,28 +171,24 @@ def read_frame(source: AnyPath, at_s: float | Fraction = 0.0) -> ImageArray:
         return to_eight_bit(read_image(path).flattened)
     if not path.exists():
         raise MediaError(f"{path}: no such file")
-    return read_video_frame(path, to_fraction(at_s), VideoOptions())
+    start_s = to_fraction(at_s)
+    opened = open_source(path, VideoOptions(start_s=max(Fraction(0), start_s - END_MARGIN_S), deinterlace="off"))[0]
+    for frame in opened.frames():
+        if opened.info.since_start(frame.pts) >= start_s:
+            break
+    return display_frame(frame, opened.info)
 
 
-def read_video_frame(path: Path, start_s: Fraction, options: VideoOptions) -> ImageArray:
-    """Do as `read_frame`, with the crop and the aspect ratio of the options. Raises MediaError."""
-    with suppress(MediaError):
-        for frame in frames_from(path, start_s, options):
-            return frame
-    # the time may lie within the last frame, which began before it
-    last = deque(frames_from(path, max(Fraction(0), start_s - LONGEST_FRAME_S), options), maxlen=1)
-    if not last:
-        raise MediaError(f"{path}: shows nothing at {float(start_s):g} s")
-    return last[0]
+def read_video_frame(path: Path, at_s: Fraction, options: VideoOptions) -> ImageArray:
+    """Return the frame on screen at a time, with the crop and the aspect ratio of the options. Raises MediaError."""
+    opened = open_source(path, replace(options, start_s=at_s, deinterlace="off"))[0]
+    return display_frame(next(opened.frames()), opened.info)
 
 
-def frames_from(path: Path, start_s: Fraction, options: VideoOptions) -> Iterator[ImageArray]:
-    """Yield the frames of a video or folder from a time on, as `read_frame` returns them. Raises MediaError."""
-    source = open_source(path, replace(options, start_s=start_s, deinterlace="off"))[0]
-    info = source.info
-    size = square_size(info.height, info.width, info.sample_aspect_ratio)
-    images = (flatten_picture(frame.image, frame.alpha, info.color) for frame in source.frames())
-    return (resize_bicubic(to_eight_bit(image), *size) for image in images)
+def display_frame(frame: Frame, info: VideoInfo) -> ImageArray:
+    """Return a frame as `read_frame` does."""
+    image = to_eight_bit(flatten_picture(frame.image, frame.alpha, info.color))
+    return resize_bicubic(image, *square_size(info.height, info.width, info.sample_aspect_ratio))
 
 
 def model_names() -> list[str]:

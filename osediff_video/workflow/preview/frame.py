@@ -22,7 +22,7 @@ from osediff_video.stage import Stage
 from osediff_video.stages.clips import Clips
 from osediff_video.stages.temporal.filter import TemporalFilter
 from osediff_video.types import Frame
-from osediff_video.workflow.preview.sample import select_part
+from osediff_video.workflow.preview.still import around
 
 READ_S = Fraction(1, 2)
 """The damage of a frame is estimated with the frames after it."""
@@ -58,8 +58,9 @@ def preview_frame(plan: VideoPlan, model: Upscaler, at_s: float | Fraction) -> t
     resolve_job(model, video=alone, source=plan.path).accept()
     try:
         source, result = upscale_first_frame(plan, model, replace(alone, start_s=at_s, end_s=at_s + READ_S))
-    except MediaError:  # no frame may begin there
-        source, result = upscale_first_frame(plan, model, select_part(plan.path, alone, at_s, READ_S))
+    except MediaError:  # the time at which the video ends shows its last frame
+        last_s = Fraction(around(plan.path, at_s)[2])
+        source, result = upscale_first_frame(plan, model, replace(alone, start_s=last_s, end_s=last_s + READ_S))
     color = plan.info.color
     background = None if source.alpha is None else choose_background([(source.image, source.alpha)], color)
     before = to_eight_bit(convert_picture(source.image, source.alpha, color, background))

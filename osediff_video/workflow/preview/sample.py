@@ -5,7 +5,6 @@ from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 
-from image_core.errors import MediaError
 from image_core.reporting.activity import doing
 from image_core.upscalers.interface import Upscaler
 from osediff_video.job.begin import plan_run
@@ -18,10 +17,8 @@ from osediff_video.planning.plan import VideoPlan
 from osediff_video.run.measured_estimate import SizeForecast, extrapolate_seconds, measure_file
 from osediff_video.run.video import Result, require_verified, run_plan, run_video
 from osediff_video.sources.open import open_source
-from osediff_video.types import MILLISECOND
 from osediff_video.types.progress import Progress
 from osediff_video.workflow.preview.side_job import without_side_files
-from osediff_video.workflow.preview.still import around
 
 MOST_STARTUP = 0.25
 """Share of a sample's time that may count as start-up: the first frame also waits for work on later ones."""
@@ -89,7 +86,8 @@ def plan_sample(whole: Order, at_s: Fraction | None, seconds: Fraction) -> Plann
         begins_s = options.start_s or Fraction(0)
         ends_s = options.end_s or Fraction(info.duration_s or 0)
         start_s = at_s if at_s is not None else begins_s + (ends_s - begins_s) / 3
-        order = replace(whole, options=select_part(whole.source, options, start_s, seconds), copies_companions=False)
+        part = replace(options, start_s=start_s, end_s=start_s + seconds)
+        order = replace(whole, options=part, copies_companions=False)
     plan, finished = plan_run(order)
     return PlannedSample(order, plan, finished, info.frame_count_estimate)
 
@@ -124,21 +122,3 @@ def run_sample(
     whole_s = once_s + extrapolate_seconds(plan, model, result.elapsed_s - once_s, sampled, frames)
     whole_bytes = SizeForecast(plan).video_bytes(measure_file(result.target), total)
     return Sample(result, part, total, whole_bytes, whole_s)
-
-
-def select_part(source: Path, options: VideoOptions, start_s: Fraction, seconds: Fraction) -> VideoOptions:
-    """Return the options with a range in which a frame begins. Raises MediaError."""
-    part = replace(options, start_s=start_s, end_s=start_s + seconds)
-    if holds_frame(source, part):
-        return part
-    # a still part of a screen recording: begin with the frame that is shown there
-    start_s = max(Fraction(0), Fraction(around(source, start_s)[2]) - MILLISECOND)
-    return replace(options, start_s=start_s, end_s=start_s + seconds)
-
-
-def holds_frame(source: Path, part: VideoOptions) -> bool:
-    """Return whether a frame begins in the selected range."""
-    try:
-        return next(open_source(source, part)[0].frames(), None) is not None
-    except MediaError:
-        return False

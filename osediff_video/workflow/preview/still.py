@@ -35,7 +35,6 @@ from osediff_video.sources.open import open_source
 from osediff_video.sources.sampling import find_sampling
 from osediff_video.stages.deinterlace import Deinterlace
 from osediff_video.types import Frame, VideoInfo
-from osediff_video.workflow.inspect.probe import LONGEST_FRAME_S
 from osediff_video.workflow.preview.multi_frame import fuse_burst
 
 EACH_WAY = 7
@@ -154,19 +153,12 @@ def around(path: Path, at_s: Fraction) -> tuple[list[ImageArray], int, float, Vi
 
     Raises MediaError where the video shows nothing then.
     """
-    back_s = Fraction(LONGEST_FRAME_S)
-    while True:
-        start_s = max(Fraction(0), at_s - back_s)
-        try:
-            frames, times, info = near(path, start_s, at_s)
-        except MediaError:
-            if not start_s:
-                raise
-        else:
-            if times[0] <= at_s or not start_s:
-                at = max(0, sum(time_s <= at_s for time_s in times) - 1)
-                return frames, at, float(times[at]), info
-        back_s *= 30  # what is shown then began long before, as in a recorded screen
+    try:
+        frames, times, info = near(path, max(Fraction(0), at_s - 1), at_s)
+    except MediaError:  # a raw stream has to be read to say where it ends
+        frames, times, info = near(path, Fraction(0), at_s)
+    at = max(0, sum(time_s <= at_s for time_s in times) - 1)
+    return frames, at, float(times[at]), info
 
 
 def near(path: Path, start_s: Fraction, at_s: Fraction) -> tuple[list[ImageArray], list[Fraction], VideoInfo]:

@@ -27,7 +27,7 @@ from osediff_video.workflow.restore.records import AFTER, BEFORE, CLIP, FULL_AFT
 PREVIEW_SIZE = 1120, 840
 LARGEST_JPEG = 65500, 65500
 BROWSER_IMAGES = (".jpg", ".jpeg", ".png", ".webp", ".avif")
-LEAD = Fraction(1, 10)  # of a frame, since containers round times
+MARGIN = Fraction(1, 20)  # of a frame, since containers round times
 TRACKED_SIDE_PX = 480
 LEAST_POINTS = 12
 PLAIN = VideoOptions(deinterlace="off")
@@ -82,11 +82,10 @@ def find_moment(task: Task, about_s: float) -> tuple[Fraction, Fraction]:
     """Return the time of a frame in the source, and of the frame that was made of it."""
     video = task.video
     rate = open_source(task.source, PLAIN)[0].info.frame_rate
-    skipped = math.ceil((video.start_s or 0) * rate)
-    number = math.floor(about_s / video.slowdown * rate)  # a whole frame: the result may have one for each field
-    source_s = max(Fraction(0), (skipped + number - LEAD) / rate)
-    result_s = max(Fraction(0), (number - LEAD) / rate * Fraction(video.slowdown))
-    return source_s, result_s
+    start_s = video.start_s or Fraction(0)
+    number = math.floor((start_s + about_s / video.slowdown) * rate)  # whole: the result may have one for each field
+    source_s = max(start_s, (number + MARGIN) / rate)
+    return source_s, (source_s - start_s) * video.slowdown
 
 
 def read_frames(task: Task, about_s: float) -> tuple[ImageArray, ImageArray]:

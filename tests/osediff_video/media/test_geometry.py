@@ -245,9 +245,9 @@ def test_a_part_of_a_folder_of_frames(tmp_path):
     for number in range(10):
         Image.fromarray(sample_image(number)).save(frames / f"{number}.png")
     part = {"fps": Fraction(10), "start_s": Fraction(1, 4), "end_s": Fraction(7, 10)}
-    assert copy(frames, tmp_path / "part.mkv", Encoding("ffv1"), **part).frames == 4  # at .3, .4, .5 and .6 s
+    assert copy(frames, tmp_path / "part.mkv", Encoding("ffv1"), **part).frames == 5  # at .2, .3, .4, .5 and .6 s
     shown = [frame.image for frame in read(tmp_path / "part.mkv")]
-    assert all(np.array_equal(image, sample_image(number)) for number, image in enumerate(shown, 3))
+    assert all(np.array_equal(image, sample_image(number)) for number, image in enumerate(shown, 2))
     with pytest.raises(MediaError, match="10 frames, 1 s"):
         copy(frames, tmp_path / "none.mkv", fps=Fraction(10), start_s=Fraction(2))
 

@@ -192,10 +192,10 @@ def test_start_and_end_count_from_the_first_frame(tmp_path, name):
     whole = read(source)
     options = VideoOptions(start_s=Fraction(1, 2), end_s=Fraction(3, 2))
     part = list(open_source(source, options)[0].frames())
-    assert [frame.pts for frame in part] == [frame.pts for frame in whole[13:38]]
-    assert all(np.array_equal(a.image, b.image) for a, b in zip(part, whole[13:38], strict=True))
+    assert [frame.pts for frame in part] == [frame.pts for frame in whole[12:38]]
+    assert all(np.array_equal(a.image, b.image) for a, b in zip(part, whole[12:38], strict=True))
     result = copy(source, tmp_path / "out.mkv", start_s=options.start_s, end_s=options.end_s)
-    assert result.frames == 25 and result.verification.ok
+    assert result.frames == 26 and result.verification.ok
     with av.open(str(tmp_path / "out.mkv")) as container:
         times = [float(p.pts * p.time_base) for p in container.demux(audio=0) if p.size]
     assert -0.03 < times[0] < 0.05 and 0.4 < times[-1] < 0.51  # of one second of sound the second half

@@ -135,7 +135,7 @@ def test_sound_without_loss_keeps_its_bits(tmp_path, sample):
 def test_a_part_takes_converted_sound_of_its_own_time(tmp_path):
     """Nothing but the codec changes here, so that the units of time stay those of the file."""
     source = write_sound(tmp_path / "a.mkv", "vorbis", "stereo", 48000)
-    assert copy(source, tmp_path / "out.ts", start_s=Fraction(1, 2)).frames == 12
+    assert copy(source, tmp_path / "out.ts", start_s=Fraction(1, 2)).frames == 13
     begins = [min(time for time, _ in packets(tmp_path / "out.ts", kind)) for kind in ("video", "audio")]
     assert abs(begins[0] - begins[1]) < Fraction(1, 20)
 

@@ -105,15 +105,14 @@ def test_strict_refuses_before_work(rich, tmp_path):
 
 def test_a_cut_takes_sound_subtitles_and_chapters_along(rich, tmp_path):
     result = copy(rich, tmp_path / "out.mkv", start_s=Fraction(1, 2), end_s=Fraction(3, 2))
-    # the first frame at or after half a second is at 0.52 s and becomes zero
-    assert result.frames == 25 and read_times(tmp_path / "out.mkv")[:2] == [0, Fraction(1, 25)]
+    assert result.frames == 26 and read_times(tmp_path / "out.mkv")[:2] == [0, Fraction(1, 50)]
     streams, chapters, _ = held(tmp_path / "out.mkv")
-    assert [(p, d) for p, d, _ in streams["subtitle"][0][2]] == [(0, 80), (180, 500)]
-    assert chapters == [(0, "Part 1"), (Fraction(2, 25), "Part 2"), (Fraction(22, 25), "Part 3")]
+    assert [(p, d) for p, d, _ in streams["subtitle"][0][2]] == [(0, 100), (200, 500)]
+    assert chapters == [(0, "Part 1"), (Fraction(1, 10), "Part 2"), (Fraction(9, 10), "Part 3")]
     times = [time for time, _ in packets(tmp_path / "out.mkv", "audio")]
-    assert 0 <= times[0] < Fraction(22, 1000) and times[-1] < Fraction(99, 100)
+    assert 0 <= times[0] < Fraction(22, 1000) and times[-1] < 1
     whole, part = ({data: time for time, data in packets(p, "audio")} for p in (rich, tmp_path / "out.mkv"))
-    assert all(abs(whole[data] - time - Fraction(52, 100)) <= Fraction(1, 1000) for data, time in part.items())
+    assert all(abs(whole[data] - time - Fraction(1, 2)) <= Fraction(1, 1000) for data, time in part.items())
 
 
 def test_a_cut_at_the_end_alone_moves_nothing(tmp_path):

@@ -106,7 +106,7 @@ def played(path: Path) -> tuple[list[float], float, np.ndarray]:
 def measured(source: Path, result: Path, start_s: Fraction) -> tuple[float, float, float]:
     """Return by how much the audio lags, and when it begins and ends, in seconds from the first frame."""
     (source_times, source_s, whole), (times, result_s, part) = played(source), played(result)
-    first_s = next(time_s for time_s in source_times if time_s - source_times[0] >= start_s)
+    first_s = source_times[0] + start_s
     at = len(part) // 2
     excerpt = part[at : at + 400]
     found = int(np.correlate(whole, excerpt).argmax())
@@ -129,7 +129,7 @@ def check_part(source: Path, suffix: str, start_s: Fraction = START_S, end_s: Fr
     is_converted = any(plan.action == "convert" for plan in plan_streams(source, CONTAINERS[suffix]))
     # a copy begins and ends with whole packets, and MP3 needs up to two more to begin
     assert -0.005 < begins_s < (0.005 if is_converted else 0.11)
-    assert abs(ends_s - (end_s - np.ceil(start_s * FPS) / FPS)) < (0.005 if is_converted else 0.11)
+    assert abs(ends_s - (end_s - start_s)) < (0.005 if is_converted else 0.11)
 
 
 @pytest.mark.pairwise
@@ -168,7 +168,7 @@ def test_scattered_timestamps_of_the_source_are_no_offset(tmp_path, codec, suffi
 @pytest.mark.parametrize("late_s", [Fraction(7, 1000), Fraction(-12, 1000)])
 def test_verification_measures_an_offset_in_a_part(avi, tmp_path, suffix, late_s):
     source = avi.copy_into(tmp_path)
-    cut = Cut(31 / FPS, END_S)
+    cut = Cut(START_S, END_S)
     audio = next(plan for plan in plan_streams(source, CONTAINERS[suffix]) if plan.kind == "audio")
     offset_s = audio_moved(source, trim(source, suffix).target, audio, -cut.shift_s - late_s, cut)
     assert abs(offset_s - late_s) <= Fraction(3, 2000)

@@ -103,7 +103,7 @@ def list_codecs(path):
 def check_audio(source, result, start_s=None, end_s=None, sync_s=0.04):
     """Assert that each tenth of a second of each track is in the result, at its time."""
     (source_times, before), (times, after) = decode(source), decode(result, is_result=True)
-    first_s = next(time_s for time_s in source_times if time_s - source_times[0] >= (start_s or 0) - 1e-6)
+    first_s = source_times[0] + (start_s or 0)
     from_s = first_s + 0.15 if start_s else -np.inf  # a copy is cut at a packet
     until_s = source_times[0] + end_s - 0.15 if end_s else np.inf
     assert len(after) == len(before)
