@@ -11,6 +11,7 @@ from cli.jobs.batch import create_models, select_tasks
 from cli.jobs.batch_output import FINISHED, PlanPrinter, Printer
 from cli.jobs.interrupt import what_is_kept
 from cli.jobs.library import Library, pop_library
+from cli.jobs.single_images import split_sources, upscale_images
 from cli.jobs.sources import creates_folders, jobs
 from cli.jobs.workers import FarmPrinter, by_workers
 from cli.printing import say
@@ -76,8 +77,27 @@ def upscale(
     """Upscale each SOURCE: a video, a folder of videos, or an image sequence (a folder, or in/%06d.png).
 
     in.mp4 becomes in_x4.mp4, with its timestamps, audio and subtitles. After an interruption, the same command resumes.
+    A single image is upscaled as by the command `image`.
     """
     library = pop_library(values)
+    images, videos = split_sources(sources, output)
+    has_succeeded = not images or upscale_images(images, has_videos=bool(videos))
+    if videos:
+        has_succeeded &= upscale_videos(videos, output, dry_run, as_json, segments, library, values)
+    if not has_succeeded:
+        raise SystemExit(1)
+
+
+def upscale_videos(
+    sources: tuple[Path, ...],
+    output: Path | None,
+    dry_run: bool,
+    as_json: bool,
+    segments: range | None,
+    library: Library,
+    values: dict[str, Any],
+) -> bool:
+    """Plan or run the jobs, and return whether all succeeded."""
     tasks = list_tasks(sources, output, values)
     allow_mixed = values["allow_mixed"]
     farm = pop_farm(values)
@@ -106,8 +126,7 @@ def upscale(
     is_summed = len(tasks) > 1 or printer.skipped.keys() - {FINISHED}
     if dry_run or (is_summed and not as_json and farm is None):
         printer.show_summary()
-    if printer.failed:
-        raise SystemExit(1)
+    return not printer.failed
 
 
 def list_tasks(sources: tuple[Path, ...], output: Path | None, values: dict[str, Any]) -> list[Task]:

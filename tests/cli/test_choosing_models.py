@@ -40,8 +40,3 @@ def test_the_list_begins_with_the_choices_and_the_times_of_the_readme():
         assert line.split()[0] == name and times.replace(":", "") in line
     at_x4 = dict(re.findall(r"^(lite|best): +x4 .* ([\d.]+) min", "\n".join(lines), re.MULTILINE))
     assert [at_x4["lite"], at_x4["best"]] == [times.split()[-2] for _, times in rows[1:]]
-
-
-def test_upscale_names_the_command_for_an_image(tmp_path):
-    photo = README.parent / "samples" / "birthday.jpg"
-    assert "osediff-video image" in CliRunner().invoke(cli, ["upscale", str(photo), "-o", f"{tmp_path}/b.png"]).stderr
