@@ -8,8 +8,8 @@ import click
 
 from cli.help import OUTPUT, command, option
 from cli.printing import say, write
-from osediff_video.files.suffixes import is_image
-from osediff_video.metrics.names import ALL_METRICS, METRICS, WITHOUT_REFERENCE
+from osediff_video.files.suffixes import is_image, is_pattern
+from osediff_video.metrics.names import ALL_METRICS, METRICS, NEEDS, OF_LPIPS, OF_VIDEOS, UNDEFINED, WITHOUT_REFERENCE
 
 if TYPE_CHECKING:
     from osediff_video.flow.estimate import Estimator
@@ -60,7 +60,7 @@ def parse_metrics(ctx: click.Context, parameter: click.Parameter, text: str | No
     "--lpips",
     type=click.Path(path_type=Path),
     metavar="FILE",
-    help="ImageNet weights of AlexNet for LPIPS and tLP.  [default: those in torch's cache]",
+    help="ImageNet weights of AlexNet for LPIPS and tLP.  [default: those of `models pull lpips`, or in torch's cache]",
 )
 @option(GROUP, "--niqe", type=click.Path(path_type=Path), metavar="FILE", help="Parameters of NIQE, .mat or .npz.")
 @option(
@@ -87,30 +87,41 @@ def eval(
 ) -> None:
     """Score RESULT against REFERENCE: two videos, two images, or two folders of images.
 
-    Images are paired by name, ignoring extensions and suffixes like _x4.
-    Without REFERENCE, the flicker and the detail of a video are measured.
+    Images are paired by name, ignoring extensions and suffixes like _x4. Two image sequences also get the scores of
+    videos. Without REFERENCE, the flicker and the detail of a video are measured.
+    A score that was named and cannot be computed is an error.
     """
-    metrics = metrics or (METRICS if reference else WITHOUT_REFERENCE)
+    by_flag = {"lpips": lpips, "niqe": niqe, "text": text}
+    named = list(dict.fromkeys([*metrics, *also, *(name for name, value in by_flag.items() if value)]))
     if reference is None:
         given = {"--paper": paper, "--also": also, "--text": text, "--lpips": lpips, "--niqe": niqe}
         refuse_without_reference(result, [*(flag for flag, value in given.items() if value), *metrics])
+    elif is_one_image(result) and (needing := [name for name in metrics if name in OF_VIDEOS]):
+        raise click.UsageError(f"{needing[0]} needs two videos or image sequences, and {result} is one image")
     if table_file is not None:
         check_table(table_file, overwrite)
 
     from osediff_video.metrics.table import PAPER, PYIQA, add_frechet, find_scorers
 
-    names = list(dict.fromkeys([*also, *(PYIQA if paper else ()), *(("niqe",) if niqe else ())]))
-    with_lpips = "lpips" in metrics or "tlp" in metrics
-    of_pairs = [name for name in names if name != "fid"]
-    scorers, missing = find_scorers(of_pairs, lpips, niqe, strict=not paper, text=text, with_lpips=with_lpips)
-    table = score(result, reference, scorers, flow, [name for name in metrics if name in PAPER or not paper])
-    if reference and "fid" in names:
+    usual = METRICS if reference else WITHOUT_REFERENCE
+    built_in = [*(metrics or (PAPER if paper else usual)), *(["lpips"] if lpips else [])]
+    of_pyiqa = list(dict.fromkeys([*also, *(PYIQA if paper else ()), *(("niqe",) if niqe else ())]))
+    scorers, missing = find_scorers(
+        [name for name in of_pyiqa if name != "fid"],
+        lpips,
+        niqe,
+        strict=not paper,
+        text=text,
+        with_lpips=not OF_LPIPS.isdisjoint(built_in),
+        needs_lpips=not OF_LPIPS.isdisjoint(metrics),
+    )
+    table = score(result, reference, scorers, flow, built_in, is_video=not OF_VIDEOS.isdisjoint(metrics))
+    if reference and "fid" in of_pyiqa:
         add_frechet(table, result, reference, strict=not paper)
-    table.missing = missing | table.missing
+    lacking = [name for name in named if name not in table.means]
+    table.missing = {name: NEEDS.get(name, UNDEFINED) for name in lacking} | missing | table.missing
     if paper:
-        table = table.only([*PAPER, *(name for name in also if name not in PAPER), *(["text"] if text else [])])
-    if text and "text" not in table.means:
-        say("note: no text was found in the reference, so there is no score of it")
+        table = table.only(list(dict.fromkeys([*PAPER, *named])))
     if table.unpaired:
         say(f"note: {len(table.unpaired)} images have no partner and are left out: {', '.join(table.unpaired[:3])}")
     if table_file is not None:
@@ -118,26 +129,36 @@ def eval(
 
         write_whole(table_file, table.as_csv())
     tell(table, as_json)
+    if lacking:
+        raise click.ClickException(f"no score for {', '.join(lacking)}: {table.missing[lacking[0]]}")
+
+
+def is_one_image(path: Path) -> bool:
+    from osediff_video.sources.animation import is_single_image
+
+    return is_single_image(path)
 
 
 def refuse_without_reference(result: Path, asked: list[str]) -> None:
     """Raise UsageError unless the flags and metrics can score a file by itself."""
-    if is_image(result):
+    if is_image(result) and not is_pattern(result):
         raise click.UsageError("an image needs a REFERENCE; only videos are measured without one")
     if needing := [name for name in asked if name not in WITHOUT_REFERENCE]:
         raise click.UsageError(f"{needing[0]} needs a REFERENCE; without one there are {', '.join(WITHOUT_REFERENCE)}")
 
 
-def score(result: Path, reference: Path | None, scorers: "Scorers", flow: str, names: list[str]) -> "Table":
-    """Score two images, two folders or two videos. Raises ImageError or MediaError."""
-    from osediff_video.metrics.table import Table, score_folders, score_pair
-    from osediff_video.workflow.inspect.scores import score_videos
+def score(
+    result: Path, reference: Path | None, scorers: "Scorers", flow: str, names: list[str], is_video: bool
+) -> "Table":
+    """Score two images, two folders or two videos. is_video: as in `score_sequences`. Raises OseDiffError."""
+    from osediff_video.metrics.table import Table, score_pair
+    from osediff_video.workflow.inspect.scores import score_sequences, score_videos
 
-    if reference and is_image(result) and result.is_file():
+    if reference and is_one_image(result):
         row = score_pair(result, reference, scorers, names)
         return Table({result.name: row}, dict(row))
     if reference and result.is_dir() and reference.is_dir():
-        return score_folders(result, reference, scorers, names)
+        return score_sequences(result, reference, scorers, find_estimator(flow), names, say, is_video)
     return Table({}, score_videos(result, reference, scorers, find_estimator(flow), names, say))
 
 

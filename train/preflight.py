@@ -32,10 +32,8 @@ def check_lpips(loss: LossConfig) -> None:
     except CheckpointError as error:
         if loss.lpips_network == "st-alex":
             raise
-        can_pull = loss.lpips_network == "vgg" and not loss.lpips_backbone
-        pull = " or `osediff-video models pull vgg16`" if can_pull else ""
         raise CheckpointError(
-            f"{error}{pull}. Or name the file with --set loss.lpips_backbone=FILE, or use "
+            f"{error}. Or name the file with --set loss.lpips_backbone=FILE, or use "
             "--set loss.lpips_network=st-alex, whose weights come with the extra `train`"
         ) from error
 

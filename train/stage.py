@@ -8,7 +8,7 @@ import torch
 from torch import Tensor, nn
 
 from image_core.errors import RecipeError
-from image_core.models.download import vgg16
+from image_core.models.download import alexnet, vgg16
 from image_core.models.importers.base import load_unet, read_alpha_bars
 from image_core.networks.perceptual import Perceptual, load_lpips, locate_in_torch_cache
 from image_core.storage.tensors import read_safetensors
@@ -142,12 +142,12 @@ def load_perceptual(loss: LossConfig) -> Perceptual:
 
 
 def find_backbone(loss: LossConfig) -> Path | None:
-    """Return the ImageNet weights that the recipe names, or a pulled VGG16. None stands for torch's cache."""
+    """Return the ImageNet weights that the recipe names, or pulled ones. None stands for torch's cache."""
     if loss.lpips_backbone:
         return Path(loss.lpips_backbone)
-    if loss.lpips_network == "vgg" and not locate_in_torch_cache("vgg").is_file():
-        return vgg16.find_vgg16()
-    return None
+    if loss.lpips_network == "st-alex" or locate_in_torch_cache(loss.lpips_network).is_file():
+        return None
+    return vgg16.find_vgg16() if loss.lpips_network == "vgg" else alexnet.find_alexnet()
 
 
 def block_latent(recipe: Recipe) -> BlockLatent:

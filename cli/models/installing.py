@@ -30,13 +30,14 @@ def pull(name: str, tagger: bool, offline: bool, output: Path | None, merge: boo
     resumes; an installed model is only checked. HF_HUB_OFFLINE, HF_ENDPOINT and HF_TOKEN are honoured.
     An upscaler is then tested as by `models verify --run`, unless it is large and there is no GPU. A failed test is a
     warning: the model stays installed, and the exit code is 0.
-    The name raft downloads the weights of `--flow raft`, and vgg16 those that training needs for LPIPS.
+    The name raft downloads the weights of `--flow raft`, lpips those of LPIPS in `eval`, and vgg16 those of LPIPS in
+    training.
     """
     from huggingface_hub.utils import disable_progress_bars
 
     from image_core.device.installation import require_torch
     from image_core.models.catalogue import EMBEDDED, TIERS, models_folder
-    from image_core.models.download import faces, raft, vgg16
+    from image_core.models.download import alexnet, faces, raft, vgg16
     from image_core.models.download.pull import pull as pull_model
     from image_core.models.published import KNOWN
     from image_core.networks.community.catalogue import entries
@@ -51,9 +52,9 @@ def pull(name: str, tagger: bool, offline: bool, output: Path | None, merge: boo
     target = output or models_folder() / (entry.name if entry else name)
     if entry and (tagger or merge or prompts):
         raise click.UsageError(f"--tagger, --merge and --prompt are for sd21; leave them out for {name}")
-    if name in (faces.NAME, raft.NAME, vgg16.NAME) and (tagger or merge or prompts or output):
+    if name in (alexnet.NAME, faces.NAME, raft.NAME, vgg16.NAME) and (tagger or merge or prompts or output):
         raise click.UsageError(f"--tagger, --merge, --prompt and --output are for upscalers; leave them out for {name}")
-    if (entry and entry.needs_torch) or name in (*KNOWN, faces.NAME, raft.NAME):
+    if (entry and entry.needs_torch) or name in (*KNOWN, alexnet.NAME, faces.NAME, raft.NAME):
         require_torch(f"the model {name}")
     try:
         if name == faces.NAME:
@@ -61,6 +62,9 @@ def pull(name: str, tagger: bool, offline: bool, output: Path | None, merge: boo
             return
         if name == raft.NAME:
             say(f"{raft.pull_raft(offline, say)}: ready, use it with --flow raft")
+            return
+        if name == alexnet.NAME:
+            say(f"{alexnet.pull_alexnet(offline, say)}: ready; eval finds it for lpips and tlp")
             return
         if name == vgg16.NAME:
             say(f"{vgg16.pull_vgg16(offline, say)}: ready; training finds it for the loss LPIPS")

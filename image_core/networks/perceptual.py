@@ -19,6 +19,8 @@ from image_core.storage.tensors import read_checkpoint
 LPIPS_LEAST_SIDE_PX = 32  # AlexNet has nothing left below
 BACKBONES = {"vgg": VGG16_Weights.IMAGENET1K_V1.url, "alex": AlexNet_Weights.IMAGENET1K_V1.url}
 
+PULLED_AS = {"vgg": "vgg16", "alex": "lpips"}
+
 
 class Perceptual(nn.Module):
     """Measure the distance of two images, frozen: gradients reach the images only."""
@@ -79,10 +81,9 @@ def load_lpips(network: Literal["vgg", "alex"], backbone: Path | None = None) ->
     url = BACKBONES[network]
     path = backbone or locate_in_torch_cache(network)
     if not path.is_file():
-        raise CheckpointError(
-            f"{path}: no such file. LPIPS ({network}) needs torchvision's ImageNet weights; download them with "
-            f'`curl -fL --create-dirs -o "{path}" {url}`'
-        )
+        pull = f"`osediff-video models pull {PULLED_AS[network]}` downloads them"
+        needs = f"LPIPS ({network}) needs torchvision's ImageNet weights"
+        raise CheckpointError(f"{path}: no such file; {needs}" if backbone else f"{needs}; {pull}")
     with warnings.catch_warnings():
         # the package asks torchvision for an empty network in words of an older version
         warnings.filterwarnings("ignore", category=UserWarning, module="torchvision")

@@ -119,6 +119,11 @@ def compare_edges(result: Sequence[Luma], reference: Sequence[Luma]) -> float | 
     return float(a[strong].mean() / b[strong].mean()) if strong.any() else None
 
 
+def measure_detail(image: ImageArray) -> float:
+    values = image.astype(np.float32)
+    return float(cv2.absdiff(values, cv2.GaussianBlur(values, (0, 0), 1)).mean())
+
+
 def image_scores(
     result: ImageArray, reference: ImageArray, scorers: Scorers | None = None, names: Collection[str] = METRICS
 ) -> dict[str, float]:
@@ -132,6 +137,8 @@ def image_scores(
         scores |= {name: score for name, score in score_gradients(a, b).items() if name in names}
     if "ssim_y" in names and min(a.shape) >= WINDOW_PX:
         scores["ssim_y"] = ssim(a, b)
+    if "detail" in names:
+        scores["detail"] = measure_detail(result)
     scores |= {name: score(result, reference) for name, score in (scorers or {}).items()}
     return {name: score for name, score in scores.items() if not np.isnan(score)}
 

@@ -13,6 +13,7 @@ import torch
 from image_core.device.installation import import_complaint
 from image_core.errors import CheckpointError, ImageError, ModelNotFoundError
 from image_core.images import to_tensor
+from image_core.models.download.alexnet import find_alexnet
 from image_core.networks.perceptual import LPIPS_LEAST_SIDE_PX, load_lpips
 from osediff_video.metrics.folders import list_images
 from osediff_video.types import ImageArray
@@ -20,7 +21,7 @@ from osediff_video.types import ImageArray
 
 def lpips_distance(backbone: Path | None = None) -> Callable[[ImageArray, ImageArray], float]:
     """Return LPIPS on AlexNet, NaN for images too small for it. Raises CheckpointError without its weights."""
-    network = load_lpips("alex", backbone)
+    network = load_lpips("alex", backbone or find_alexnet())
 
     @torch.inference_mode()
     def distance(result: ImageArray, reference: ImageArray) -> float:

@@ -4,7 +4,7 @@ import csv
 import io
 import os
 import re
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
@@ -79,10 +79,11 @@ def find_scorers(
     strict: bool = True,
     text: bool = False,
     with_lpips: bool = True,
+    needs_lpips: bool = False,
 ) -> tuple[Scorers, dict[str, str]]:
     """Return the networks that score a pair of images, by name; and why others cannot, by name.
 
-    With `with_lpips`, LPIPS is there if its weights are.
+    With `with_lpips`, LPIPS is there if its weights are; with `needs_lpips`, their lack is an error.
     also: metrics of pyiqa. lpips, niqe: files with weights.
     strict: one of `also` that cannot be had is an error, CheckpointError or ModelNotFoundError. text: how much of what
     is written is readable too; an error without the extra `ocr`.
@@ -101,7 +102,7 @@ def find_scorers(
     if with_lpips or also:
         from osediff_video.metrics.networks import lpips_distance, pyiqa_score  # imports torch
     if with_lpips:
-        put("lpips", partial(lpips_distance, lpips), lpips is not None)
+        put("lpips", partial(lpips_distance, lpips), needs_lpips or lpips is not None)
     if text:
         put("text", text_kept, True)
     for name in also:
@@ -136,22 +137,34 @@ def by_name(folder: Path, paths: Sequence[Path], stems: set[str]) -> dict[str, P
     return named
 
 
-def score_folders(result: Path, reference: Path, scorers: Scorers, names: Collection[str] = METRICS) -> Table:
-    """Score every image that has a partner of its name, whatever the suffix, and but for `_x4` or `_1080p` at its end.
+def pair_by_name(result: Path, reference: Path) -> dict[Path, Path]:
+    """Return the reference of each image that has one of its name, but for the suffix and an `_x4` or `_1080p`.
 
-    Raises ImageError when none has, or when several of one folder have the same.
+    Raises ImageError when several of one folder have the same name.
     """
     references = list_images(reference)
     stems = {path.stem for path in references}
     ours = by_name(result, list_images(result), stems)
     theirs = by_name(reference, references, stems)
-    paired = [name for name in ours if name in theirs]
-    if not paired:
+    return {path: theirs[name] for name, path in ours.items() if name in theirs}
+
+
+def score_folders(
+    result: Path,
+    reference: Path,
+    scorers: Scorers,
+    names: Collection[str] = METRICS,
+    pairs: Mapping[Path, Path] | None = None,
+) -> Table:
+    """Score each image against its reference. pairs: None pairs them by name. Raises ImageError."""
+    pairs = pairs or pair_by_name(result, reference)
+    if not pairs:
         raise ImageError(f"{result}: has no file name in common with {reference}")
     threads = 1 if scorers else min(default_threads(), MOST_THREADS)  # a network uses all cores itself
-    scores = parallel_map(paired, lambda name: score_pair(ours[name], theirs[name], scorers, names), threads)
-    rows = {ours[name].name: row for name, row in zip(paired, scores, strict=True)}
-    unpaired = [str(folder[name]) for folder in (ours, theirs) for name in folder if name not in paired]
+    scores = parallel_map(pairs, lambda path: score_pair(path, pairs[path], scorers, names), threads)
+    rows = {path.name: row for path, row in zip(pairs, scores, strict=True)}
+    paired = {*pairs, *pairs.values()}
+    unpaired = [str(path) for folder in (result, reference) for path in list_images(folder) if path not in paired]
     return Table(rows, mean_scores(list(rows.values())), unpaired=unpaired)
 
 

@@ -94,11 +94,6 @@ def measure_flow_flicker(before: ImageArray, now: ImageArray, backward: Flow, fo
     return count * sum(cv2.mean(change, seen)[:3]) / 3, count
 
 
-def measure_detail(image: ImageArray) -> float:
-    values = image.astype(np.float32)
-    return float(cv2.absdiff(values, cv2.GaussianBlur(values, (0, 0), 1)).mean())
-
-
 def farneback(before: ImageArray, now: ImageArray) -> Flow:
     """Estimate motion by Farnebäck's method with the parameters of TecoGAN's tOF."""
     a, b = (cv2.cvtColor(image.astype(np.uint8), cv2.COLOR_RGB2GRAY) for image in (before, now))
@@ -135,8 +130,6 @@ class VideoScores:
     def measure(self, pair: Pair, previous: Pair | None) -> Measured:
         """Score one frame. Threads may call this at once."""
         measured = {name: (score, 1.0) for name, score in image_scores(*pair, self.scorers, self.names).items()}
-        if "detail" in self.names:
-            measured["detail"] = measure_detail(pair.result), 1
         return measured if previous is None else measured | self.measure_step(previous, pair)
 
     def measure_step(self, previous: Pair, pair: Pair) -> Measured:

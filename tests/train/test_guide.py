@@ -85,7 +85,7 @@ def test_holding_out_most_images_gets_a_warning(count, is_warned):
 def test_missing_lpips_weights_are_named_first(earlier, tiny_base):
     runs = plan_runs(earlier, ("data.folder=IMAGES",))
     runs += plan_runs([Path("sd21")], (*SMALL, "data.folder=IMAGES", f"sd21.base='{tiny_base}'"))
-    with pytest.raises(CheckpointError, match=r"curl .*vgg16.*loss\.lpips_backbone.*loss\.lpips_network=st-alex"):
+    with pytest.raises(CheckpointError, match=r"models pull vgg16.*loss\.lpips_backbone.*loss\.lpips_network=st-alex"):
         list(train_runs(runs, quiet))
 
 

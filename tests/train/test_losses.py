@@ -77,7 +77,7 @@ def test_unit_length_has_a_gradient_where_nothing_fires():
 def test_a_missing_or_wrong_backbone_is_refused_with_what_to_do(backbone, tmp_path, monkeypatch):
     name, path = backbone
     monkeypatch.setattr(torch.hub, "get_dir", lambda: str(tmp_path))
-    with pytest.raises(CheckpointError, match=r"no such file.*curl .* https://.*\.pth"):
+    with pytest.raises(CheckpointError, match=r"models pull (lpips|vgg16)"):
         load_lpips(name)
     with pytest.raises(CheckpointError, match="no such file"):
         load_lpips(name, tmp_path / "gone.pth")

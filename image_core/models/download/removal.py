@@ -4,13 +4,14 @@ from pathlib import Path
 
 from image_core.errors import ModelNotFoundError, OutputError
 from image_core.models import catalogue
-from image_core.models.download import faces, raft, vgg16
+from image_core.models.download import alexnet, faces, raft, vgg16
 from image_core.models.download.pull import downloads_folder
 
 
 def list_pulled_files(name: str) -> list[Path]:
     """Return where `models pull` puts the files of a name; nothing for the name of a bundle."""
     files = {
+        alexnet.NAME: [alexnet.locate_alexnet()],
         faces.NAME: [faces.get_folder() / file for file in faces.HASHES],
         raft.NAME: [raft.get_folder() / raft.FILE],
         vgg16.NAME: [downloads_folder() / vgg16.NAME / vgg16.FILE],

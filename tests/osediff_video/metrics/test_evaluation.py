@@ -5,16 +5,22 @@ import json
 import os
 import types
 
+import cv2
 import numpy as np
 import pytest
 import torch
+import torchvision
 from click.testing import CliRunner
 from torchvision.models.optical_flow import raft_small
 
 from cli.main import cli
 from image_core.errors import CheckpointError, ImageError
+from image_core.models.download import alexnet
+from image_core.models.download_sources import Link
 from image_core.prompts.written import Line
+from image_core.storage.files import sha256
 from osediff_video.images.image_file import ImageFile, write_image
+from osediff_video.metrics.names import ALL_METRICS, OF_LPIPS
 from osediff_video.metrics.networks import parameters_as_mat
 from osediff_video.metrics.table import PAPER, Table, find_scorers, score_folders
 from tests.support.media_files import sample_image, write_video
@@ -173,3 +179,63 @@ def test_names_stay_text_in_the_table():
         names[os.fsdecode(b"caf\xe9.png")] = "caf\\xe9.png"
     text = Table({name: {"psnr": -1.0} for name in names}, {"psnr": -1.0}).as_csv().encode().decode()
     assert list(csv.reader(text.splitlines()))[1:-1] == [[cell, "-1.0"] for cell in names.values()]
+
+
+@pytest.fixture
+def no_weights(tmp_path, monkeypatch):
+    monkeypatch.setattr(torch.hub, "get_dir", lambda: str(tmp_path / "torch"))
+    monkeypatch.setattr("platformdirs.user_cache_path", lambda *_, **__: tmp_path / "cache")
+
+
+def write_pan(folder, name, numbers, noise=0):
+    folder.mkdir()
+    scene = cv2.GaussianBlur(sample_image(0, 48, 96), (0, 0), 2)
+    for step, number in enumerate(numbers):
+        frame = scene[:, step : step + 64] + np.random.default_rng(step).normal(0, noise, (48, 64, 1))
+        write_image(folder / (name % number), ImageFile(frame.clip(0, 255).astype(np.uint8)))
+    return folder
+
+
+def read_means(*words):
+    return json.loads(run(*words, "--json").stdout)["mean"]
+
+
+@pytest.mark.usefixtures("no_weights")
+def test_two_sequences_get_the_scores_of_their_videos(tmp_path):
+    theirs = write_pan(tmp_path / "theirs", "shot.%d.png", range(8, 12))
+    ours = write_pan(tmp_path / "ours", "shot.%d.tif", range(8, 12), noise=3)
+    renumbered = write_pan(tmp_path / "renumbered", "frame_%08d.png", range(1, 5), noise=3)
+    expected = read_means(ours / "shot.%d.tif", theirs / "shot.%d.png")  # patterns are read as videos
+    assert {"psnr_y", "e_warp", "tof", "flicker"} <= expected.keys()
+    assert read_means(ours, theirs) == pytest.approx(expected)
+    assert read_means(renumbered, theirs, "--metrics", "e_warp") == pytest.approx({"e_warp": expected["e_warp"]})
+    (theirs / "shot.8.png").unlink()  # the others still meet their own references
+    assert read_means(theirs, ours, "--metrics", "tof")["tof"] == pytest.approx(expected["tof"], rel=0.5)
+
+
+@pytest.mark.usefixtures("no_weights")
+@pytest.mark.parametrize("name", ALL_METRICS)
+def test_a_score_that_is_named_is_given_or_is_an_error(name, tmp_path):
+    pan = write_pan(tmp_path / "pan", "%d.png", range(2), noise=1)
+    (tmp_path / "tiny").mkdir()
+    write_image(tmp_path / "tiny" / "0.png", ImageFile(np.zeros((8, 8, 3), np.uint8)))
+    for source in (pan, pan / "0.png", pan / "%d.png", tmp_path / "tiny"):
+        outcome = CliRunner().invoke(cli, ["eval", str(source), str(source), "--metrics", name])
+        if outcome.exit_code:
+            assert name in outcome.stderr or "models pull lpips" in outcome.stderr
+            assert source != pan or name in OF_LPIPS
+        else:
+            assert outcome.stdout.split()[0] == name
+
+
+@pytest.mark.usefixtures("no_weights")
+def test_the_command_that_eval_names_fetches_what_lpips_needs(folders, hub, monkeypatch):
+    assert "`osediff-video models pull lpips`" in run(*folders, "--metrics", "lpips", code=1).stderr
+    served = hub.root / alexnet.FILE
+    torch.save(torchvision.models.alexnet().features.state_dict(prefix="features."), served)
+    monkeypatch.setitem(alexnet.DOWNLOAD.files, alexnet.FILE, sha256(served))
+    monkeypatch.setitem(alexnet.DOWNLOAD.links, alexnet.FILE, Link(f"{hub.address}/{alexnet.FILE}"))
+    assert CliRunner().invoke(cli, ["models", "pull", "lpips"]).exit_code == 0
+    assert read_means(*folders, "--metrics", "lpips")["lpips"] > 0
+    assert CliRunner().invoke(cli, ["models", "remove", "lpips", "--yes"]).exit_code == 0
+    assert alexnet.find_alexnet() is None
