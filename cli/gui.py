@@ -43,7 +43,7 @@ SERVER = "Address"
     is_flag=True,
     help="Let in everybody who reaches the address, as behind a proxy that asks for a password.",
 )
-@option(SERVER, "--open", "open_browser", is_flag=True, help="Open the web UI in the browser.")
+@option(SERVER, "--open", "opens_browser", is_flag=True, help="Open the web UI in the browser.")
 @option(SERVER, "--shortcut", is_flag=True, help="Put an icon on the desktop that opens the web UI, and exit.")
 def gui(
     folders: tuple[Path, ...],
@@ -51,7 +51,7 @@ def gui(
     host: str,
     port: int,
     no_token: bool,
-    open_browser: bool,
+    opens_browser: bool,
     shortcut: bool,
 ) -> None:
     """Start the web UI, to preview and restore videos and images.
@@ -72,6 +72,7 @@ def gui(
         say(f"{create_shortcut(folders, output, host, port, no_token)}: click it to open the web UI")
         return
 
+    from cli.launching import open_browser
     from cli.web_ui.folders import LOOPBACK
     from cli.web_ui.queue import logging_errors
     from cli.web_ui.serve import RunsAlreadyError, serve
@@ -83,14 +84,14 @@ def gui(
 
     earlier_threads = {*threading.enumerate()}
     try:
-        launch = click.launch if open_browser else None
+        launch = open_browser if opens_browser else None
         serve(folders, output, host=host, port=port, needs_token=not no_token, ready=ready, launch=launch)
     except RunsAlreadyError as error:
-        if host not in LOOPBACK and not open_browser:  # a service must not report that it has started
+        if host not in LOOPBACK and not opens_browser:  # a service must not report that it has started
             raise
         say(f"{error.access.add_token(error.address)} is running already; opening it")
         with logging_errors():  # the printed address works all the same
-            click.launch(error.access.write_redirect(error.address))
+            open_browser(error.access.write_redirect(error.address))
     except ImportError as error:
         raise ModelNotFoundError(f"the web UI: {import_complaint(error, 'gui')}") from error
     except KeyboardInterrupt:  # while it starts, or a second one while it stops

@@ -14,6 +14,7 @@ import click
 import pytest
 from click.testing import CliRunner
 
+from cli.launching import open_browser
 from cli.main import cli
 from cli.model_options import image_options
 from cli.units import clock
@@ -250,7 +251,6 @@ def test_every_option_of_gui_reaches_the_page(tmp_path, monkeypatch):
     monkeypatch.setattr(
         "cli.web_ui.serve.serve", lambda folders, output, **named: calls.append((folders, output, named))
     )
-    monkeypatch.setattr("click.launch", calls.append)
     invoke = CliRunner().invoke
     assert invoke(cli, ["gui"]).exit_code == 0
     del calls[-1][2]["ready"]
@@ -258,7 +258,7 @@ def test_every_option_of_gui_reaches_the_page(tmp_path, monkeypatch):
     words = [str(tmp_path), "x", "-o", "out", "--host", "0.0.0.0", "--port", "0", "--open", "--no-token"]
     assert invoke(cli, ["gui", *words]).exit_code == 0
     del calls[-1][2]["ready"]
-    named = {"host": "0.0.0.0", "port": 0, "needs_token": False, "launch": calls.append}
+    named = {"host": "0.0.0.0", "port": 0, "needs_token": False, "launch": open_browser}
     assert calls[-1] == ((tmp_path, Path("x")), Path("out"), named)
 
 
@@ -306,7 +306,7 @@ def test_a_scale_is_read_as_people_write_it(size):
 def test_the_icon_shows_the_page_that_runs(folders, tmp_path, monkeypatch):
     monkeypatch.setattr("cli.web_ui.serve.make_folders", lambda *_, **__: folders)
     opened = []
-    monkeypatch.setattr("click.launch", opened.append)
+    monkeypatch.setattr("click.launch", lambda target, **_: opened.append(target))
     monkeypatch.setattr(Path, "home", lambda: tmp_path)
     queue_folder(folders).mkdir(parents=True)
     with Queue(queue_folder(folders), never):
