@@ -1,6 +1,7 @@
 """Plan sources with the settings of the web UI, and manage their jobs in the queue."""
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -19,17 +20,19 @@ from cli.web_ui.folders import AUTOMATIC, MODEL_FILES, Folders
 from cli.web_ui.form import control_name, offered_options
 from cli.web_ui.geometry import geometry_of
 from cli.web_ui.presets import SAVED, save_preset
-from cli.web_ui.queue import Queue
+from cli.web_ui.queue import Batch, Queue
 from cli.web_ui.queue_facts import list_rows
 from cli.web_ui.request import Request, preset_values
 from cli.web_ui.work import build_task
 from osediff_video import (
+    MADE_EARLIER,
     CheckpointError,
     ChosenModel,
     Damage,
     ImagePlan,
     OseDiffError,
     OutputError,
+    Runner,
     Task,
     VideoPlan,
     chosen_model,
@@ -203,12 +206,32 @@ class Actions:
             shutil.copyfile(SAMPLE, place)
         return place
 
-    def add(self, words: str, controls: Controls) -> Entry:
-        """Queue a job. Raises OseDiffError."""
-        request = self.look(words, controls).request
-        if Path(request.target).exists():
+    def find_finished(self, looked: Looked, controls: Controls) -> Path | None:
+        """Return the result that `look` would make a second time, under its typed name or any number of the usual."""
+        target = looked.task.target
+        candidates = [target] if target.exists() else []
+        if not controls.name.strip():
+            stem, suffix = split_name(target.name)
+            usual = re.compile(re.escape(re.sub(r"_\d+$", "", stem)) + r"(_\d+)?" + re.escape(suffix))
+            candidates = sorted(path for path in target.parent.iterdir() if usual.fullmatch(path.name))
+        for path in candidates:
+            with self.estimates.lend(self.queue) as models:
+                if Runner(models).plan(replace(looked.task, target=path), estimate=False).state == MADE_EARLIER:
+                    return path
+        return None
+
+    def add(self, words: str, controls: Controls, batch: Batch | None = None) -> Entry:
+        """Queue a job, or return the one that has finished it. Raises OseDiffError, and as `Queue.add`."""
+        looked = self.look(words, controls)
+        request = looked.request
+        if finished := self.find_finished(looked, controls):
+            request = replace(request, target=str(finished))
+            for entry in self.queue.select("done"):
+                if entry.request.target == request.target:
+                    return entry
+        elif Path(request.target).exists():
             raise OutputError(f"{Path(request.target).name}: already exists; enter another file name")
-        return self.queue.add(request)
+        return self.queue.add(request, batch)
 
     def act(self, number: int, action: str, is_local: bool = True) -> None:
         """Do what a button of a job's row says. Raises OseDiffError."""
@@ -217,6 +240,7 @@ class Actions:
             "resume": self.queue.resume,
             "restart": self.queue.restart,
             "accept": self.queue.accept_damage,
+            "cancel": self.queue.cancel,
             "remove": self.queue.remove,
             "next": self.queue.run_next,
         }

@@ -1,20 +1,28 @@
-"""Store the entries of the queue, each in a small file."""
+"""Store the entries of the queue, each in a small file.
+
+Whether unfinished ones wait, are paused or are cancelled stands in one more file, since thousands change at once.
+"""
 
 import json
 import os
 import secrets
+from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Any, Literal, get_args
 
-from cli.web_ui.json_files import write_json
+from cli.web_ui.json_files import read_json, write_json
 from cli.web_ui.migrations import migrate_entry
 from cli.web_ui.request import Request, from_json
 from osediff_video import MediaError, OseDiffError, Progress, unfinished_frames
 
-State = Literal["waiting", "running", "paused", "done", "failed"]
+State = Literal["waiting", "running", "paused", "cancelled", "done", "failed"]
 OPEN: tuple[State, ...] = ("waiting", "running", "paused")
+UNFINISHED: tuple[State, ...] = (*OPEN, "cancelled")
+STATES_FILE = "states.json"
+PAUSE_ALL = -1
+"""In place of the number of the job that others are paused with."""
 
 
 def create_nonce() -> str:
@@ -37,7 +45,7 @@ class Entry:
     total: frames of the whole result, once it has run.
     origin: name of the earlier release's queue that it was taken from.
     has_other_job, has_damaged_source: as in `Outcome`.
-    paused_with: number of the running job whose pause has paused this one too.
+    paused_with: number of the running job whose pause has paused this one too, or PAUSE_ALL.
     nonce: tells it from every other job that has had its number.
     """
 
@@ -107,7 +115,23 @@ def list_numbers(folder: Path) -> list[int]:
 def read_entries(folder: Path) -> list[Entry]:
     """Return the entries of a queue in their order."""
     entries = [read_entry(locate_entry(folder, number)) for number in list_numbers(folder)]
+    states = read_json(folder / STATES_FILE)
+    for entry in entries:
+        match states.get(entry.identity):
+            case ["waiting" | "paused" | "cancelled" as state, int(paused_with)] if entry.state in UNFINISHED:
+                entry.state = state
+                entry.paused_with = paused_with
     return sorted(entries, key=lambda entry: entry.place)
+
+
+def write_states(folder: Path, entries: Iterable[Entry]) -> None:
+    """Store the states of the unfinished entries, which override those in their own files. Raises OSError."""
+    states = {
+        entry.identity: ("waiting" if entry.state == "running" else entry.state, entry.paused_with)
+        for entry in entries
+        if entry.state in UNFINISHED
+    }
+    write_json(folder / STATES_FILE, states)
 
 
 def write_entry(file: Path, entry: Entry) -> None:
@@ -126,7 +150,7 @@ def read_entry(file: Path) -> Entry:
     except (OSError, ValueError, TypeError, KeyError, AttributeError, OverflowError, RecursionError) as error:
         why = f"cannot be read any more ({type(error).__name__}); add the file again, then clear this"
         return Entry(number, Request("", str(file)), (0, 0), "failed", (why,))
-    if unknown and entry.state in OPEN:
+    if unknown and entry.state in UNFINISHED:
         names = ", ".join(unknown)
         why = f'was queued by another version, which also set {names}; "Retry" goes on without, as by default'
         return replace(entry, state="failed", lines=(why,))

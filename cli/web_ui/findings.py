@@ -7,7 +7,7 @@ from cli.web_ui.actions import Looked
 from cli.web_ui.form import control_name, form, offered_options
 from cli.web_ui.presets import settings_of
 from cli.web_ui.request import NO_PRESET, Request
-from osediff_video import MADE_EARLIER, Preset, RestoreItem, read_preset
+from osediff_video import MADE_EARLIER, Preset, RestoreItem, VideoPlan, read_preset
 from osediff_video.workflow.restore.settings import MODEL, MODEL_FLAG
 
 
@@ -43,7 +43,8 @@ def describe_item(item: RestoreItem) -> dict[str, Any]:
 
 def describe_sequence(looked: Looked) -> dict[str, Any]:
     summary = f"image sequence: upscale to {looked.plan.width}x{looked.plan.height}"
-    return {"state": "planned", "kind": "video", "summary": summary, "findings": ["image sequence"]}
+    kind = "sequence" if isinstance(looked.plan, VideoPlan) and looked.plan.is_sequence else "video"  # of the result
+    return {"state": "planned", "kind": kind, "summary": summary, "findings": ["image sequence"]}
 
 
 def list_controls(item: RestoreItem) -> dict[str, Any]:

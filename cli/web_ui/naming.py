@@ -12,7 +12,9 @@ from cli.web_ui.queue import Queue
 from cli.web_ui.request import Request
 from osediff_video.files.target import add_number
 from osediff_video.job.content import sample_content
-from osediff_video.workflow.restore.records import find_in_output
+from osediff_video.options.model_labels import label_model
+from osediff_video.workflow.restore.comparing import group_options
+from osediff_video.workflow.restore.records import find_in_output, get_restored
 
 
 class Names:
@@ -73,3 +75,32 @@ class Names:
             owner = self.owners.get(str(target).lower(), source)
             return owner != source and os.path.lexists(owner) and sample_content([owner]) != sample_content([source])
         return False
+
+
+def describe_difference(request: Request, rival: Request | None) -> list[str]:
+    """Return the model and the size of a request, where they differ from those of the other result at its target.
+
+    rival: the job that makes the other result; None if that exists.
+    """
+    other = label_request(rival) if rival else label_result(request)
+    return [label for label in label_request(request) if label not in other]
+
+
+def label_request(request: Request) -> tuple[str, ...]:
+    size = f"x{request.scale:g}" if request.scale else request.size
+    return label_choice(request.model, size if {"scale", "size"} & {*request.chosen} else "auto")
+
+
+def label_result(request: Request) -> tuple[str, ...]:
+    """Return what was asked for the result at the target of a request; the model is empty if it is unknown."""
+    record = find_in_output(Path(request.restore_into), Path(request.target))
+    words = get_restored(record).options if record else None
+    if words is None:
+        return label_choice("", "auto")
+    given = {flag: group[-1] for flag, group in group_options(words, request.is_image).items()}
+    size = f"x{given['--scale'].removesuffix('.0')}" if "--scale" in given else given.get("--size", "auto")
+    return label_choice(given.get("--model", "auto"), size)
+
+
+def label_choice(model: str, size: str) -> tuple[str, ...]:
+    return label_model(model), "Auto size" if size == "auto" else size

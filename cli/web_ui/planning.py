@@ -93,7 +93,9 @@ class Planner:
             looked = self.look(file)
             facts = self.actions.describe(looked, looked.request.preset, looked.request.words())
             hint = {"text": "These images look like the frames of a video.", "action": "Open as photographs"}
-            place = self.locate(looked.task.target, looked.request.output)
+            finished = self.actions.find_finished(looked, controls_from(file["controls"]))
+            facts["is_finished"] = bool(finished)
+            place = self.locate(finished or looked.task.target, looked.request.output)
             return facts | describe_sequence(looked) | resolved.describe() | {"hints": [hint], "place": place}
         looked, item, settled = self._look_at(file)
         # the plan passes over what is at the target, but a command must not
@@ -111,9 +113,11 @@ class Planner:
     def describe(self, file: OpenFile) -> dict[str, Any]:
         """Return the findings on a file, with its time and size and the free space. Raises OseDiffError."""
         output = self.folders.choose_output(file["controls"].get("folder") or "").output
-        facts = {"free_bytes": shutil.disk_usage(output).free}
+        facts: dict[str, Any] = {"free_bytes": shutil.disk_usage(output).free}
         if self.is_sequence(file):
             looked = self.look(file)
+            is_finished = self.actions.find_finished(looked, controls_from(file["controls"]))
+            facts["earlier"] = MADE_EARLIER if is_finished else ""
             with self.estimates.lend(self.actions.queue) as models:
                 planned = Runner(models).plan(looked.task)
             return facts | describe_sequence(looked) | self._estimate(looked.request, planned.seconds, planned.bytes)

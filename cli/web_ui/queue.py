@@ -7,9 +7,10 @@ import math
 import sys
 import threading
 import traceback
+from collections import defaultdict
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from itertools import count
 from pathlib import Path
@@ -18,6 +19,7 @@ from filelock import Timeout
 
 from cli.web_ui.entries import (
     OPEN,
+    PAUSE_ALL,
     Entry,
     State,
     check_stamp,
@@ -26,6 +28,7 @@ from cli.web_ui.entries import (
     read_entries,
     stamp_of,
     write_entry,
+    write_states,
 )
 from cli.web_ui.folders import is_present
 from cli.web_ui.memory import Memory
@@ -41,6 +44,18 @@ RECHECK_S = 2.0
 
 class StoppedError(Exception):
     """Report that a user stopped the work; raised where it reports its progress."""
+
+
+@dataclass(eq=False)
+class Batch:
+    """Hold what happens to the requests of one click that are not in the queue yet. paused_with: as in `Entry`."""
+
+    paused_with: int = 0
+    is_cancelled: bool = False
+
+    def check(self) -> None:
+        if self.is_cancelled:
+            raise StoppedError
 
 
 @contextmanager
@@ -74,6 +89,8 @@ class Queue:
         self.folder, self.work = folder, work
         self.changed = threading.Condition()
         self.entries: dict[int, Entry] = {}
+        self.by_path: defaultdict[str, set[int]] = defaultdict(set)  # the numbers of each source and target
+        self.batches: list[Batch] = []
         self.running: int | None = None
         self.stopping = self.closing = False
         self.held_by = 0
@@ -103,54 +120,133 @@ class Queue:
         self.thread.join(timeout=60)
         self.lock.release()
 
-    def add(self, request: Request) -> Entry:
-        """Queue a request. Raises OutputError for a result that is in the queue already, MediaError for a source."""
-        stamp = stamp_of(Path(request.source))
+    @contextmanager
+    def adding(self, is_paused: bool = False) -> Iterator[Batch]:
+        """Yield a batch for `add`, which is paused and cancelled with the queue while its requests are prepared."""
         with self.changed:
-            if any(one.request.target == request.target and one.state in OPEN for one in self.entries.values()):
+            batch = Batch(PAUSE_ALL if is_paused or self.is_paused() else 0)
+            self.batches.append(batch)
+        try:
+            yield batch
+        finally:
+            with self.changed:
+                self.batches.remove(batch)
+
+    def is_paused(self) -> bool:
+        """Return whether `pause_all` still holds anything; new batches are then paused too."""
+        with self.changed:
+            paused = (entry for entry in self.entries.values() if entry.state == "paused")
+            return any(one.paused_with == PAUSE_ALL for one in (*self.batches, *paused))
+
+    def add(self, request: Request, batch: Batch | None = None) -> Entry:
+        """Queue a request.
+
+        Raises OutputError for a result that is in the queue already, MediaError for a source, and StoppedError if its
+        batch is cancelled.
+        """
+        stamp = stamp_of(Path(request.source))
+        batch = batch or Batch()
+        with self.changed:
+            batch.check()
+            if any(one.request.target == request.target and one.state in OPEN for one in self._list_related(request)):
                 raise OutputError(f"{Path(request.target).name}: is in the queue already")
-            entry = Entry(next(self.numbers), request, stamp)
-            failed = self._list_outdated(entry, "failed")
-            entry.begun = any(old.begun for old in failed)  # so that cancelling discards their segments
+            state: State = "paused" if batch.paused_with else "waiting"
+            entry = Entry(next(self.numbers), request, stamp, state, paused_with=batch.paused_with)
+            given_up = self._list_outdated(entry, "failed", "cancelled")
+            entry.begun = any(old.begun for old in given_up)  # so that cancelling discards their segments
             try:
                 write_entry(self._file(entry.number), entry)
             except OSError as error:
                 raise OutputError(f"the queue cannot be saved in {self.folder} ({error.strerror})") from error
-            self.entries[entry.number] = entry
-            self._forget(failed)
-            self.changed.notify_all()
+            self._keep(entry)
+            self._forget(given_up)
+            if state == "waiting":
+                self.changed.notify_all()
         return entry
 
     def pause(self, number: int) -> None:
         """Stop a request until `resume`; finished segments are kept. Those that wait for it stop too."""
         with self.changed:
             entry = self.entries.get(number)
-            if entry is None or entry.state not in ("waiting", "running"):
-                return
-            waiting = [one for one in self.entries.values() if one.state == "waiting" and entry.state == "running"]
-            for one in (entry, *waiting):
-                one.state = "paused"
-                one.paused_with = number
-                self._save(one)
-            self._stop_if_running(number)
+            if entry and entry.state == "running":
+                self.pause_all(number)
+            elif entry and entry.state == "waiting":
+                self._pause([entry], number)
+
+    def pause_all(self, paused_with: int = PAUSE_ALL) -> None:
+        """Pause the running request, those that wait, and those that are still being added."""
+        with self.changed:
+            for batch in self.batches:
+                batch.paused_with = batch.paused_with or paused_with
+            self._pause(self.select("running", "waiting"), paused_with)
+
+    def _pause(self, entries: list[Entry], paused_with: int) -> None:
+        for entry in entries:
+            entry.state = "paused"
+            entry.paused_with = paused_with
+        self._apply_states()
 
     def resume(self, number: int) -> None:
-        """Let a paused or failed request go on, and those that were paused with it."""
+        """Let a paused, cancelled or failed request go on, and those that were paused with it."""
         with self.changed:
-            for entry in self.entries.values():
-                if entry.number == number or (entry.state == "paused" and entry.paused_with == number):
-                    self._resume(entry)
+            for batch in self.batches:
+                if batch.paused_with == number:
+                    batch.paused_with = 0
+            stopped = self.select("paused", "cancelled", "failed")
+            followers = {entry.number for entry in stopped if entry.state == "paused" and entry.paused_with == number}
+            self._resume([entry for entry in stopped if entry.number == number or entry.number in followers])
 
-    def _resume(self, entry: Entry) -> None:
-        """Let a request wait again, with the source as it is now if nothing of it is finished."""
-        if entry.is_damaged or entry.state not in ("paused", "failed"):
-            return
-        with suppress(MediaError):
-            entry.stamp = stamp_of(Path(entry.request.source)) if not entry.frames else entry.stamp
-        entry.state, entry.lines, entry.summary = "waiting", (), ""
-        entry.has_other_job = entry.has_damaged_source = False
-        self._save(entry)
+    def resume_all(self) -> None:
+        with self.changed:
+            for batch in self.batches:
+                batch.paused_with = 0
+            self._resume(self.select("paused"))
+
+    def retry_cancelled(self) -> None:
+        with self.changed:
+            self._resume(self.select("cancelled"))
+
+    def _resume(self, entries: list[Entry]) -> None:
+        """Let requests wait again, each with its source as it is now if nothing of it is finished."""
+        for entry in entries:
+            if entry.is_damaged:
+                continue
+            has_failed = entry.state == "failed"
+            earlier_stamp = entry.stamp
+            with suppress(MediaError):
+                entry.stamp = stamp_of(Path(entry.request.source)) if not entry.frames else entry.stamp
+            entry.state, entry.lines, entry.summary = "waiting", (), ""
+            entry.has_other_job = entry.has_damaged_source = False
+            if has_failed or entry.stamp != earlier_stamp:
+                self._save(entry)
+        self._apply_states()
+
+    def cancel(self, number: int) -> None:
+        """Stop a request and discard its unfinished work; `resume` begins it again."""
+        with self.changed:
+            self._cancel([entry for entry in self.select(*OPEN) if entry.number == number])
+
+    def cancel_all(self, states: tuple[State, ...] = OPEN) -> None:
+        """Cancel the requests in these states. Those that are still being added are dropped."""
+        with self.changed:
+            for batch in self.batches:
+                batch.is_cancelled = True
+                batch.paused_with = 0
+            self._cancel(self.select(*states))
+
+    def _cancel(self, entries: list[Entry]) -> None:
+        for entry in entries:
+            entry.state = "cancelled"
+        self._apply_states()
+        self._discard([entry for entry in entries if entry.number != self.running])
+
+    def _apply_states(self) -> None:
+        """Store what is paused and cancelled, and let the thread of the queue follow."""
+        if self.running in self.entries and self.entries[self.running].state != "running":
+            self.stopping = True
         self.changed.notify_all()
+        with logging_errors():  # as in `_save`
+            write_states(self.folder, self.entries.values())
 
     def restart(self, number: int) -> None:
         """Discard the unfinished work that blocks a request, and let that go on. Raises OutputError."""
@@ -179,33 +275,55 @@ class Queue:
                 self._save(entry)
 
     def remove(self, number: int) -> None:
-        """Take a request out of the queue and discard its unfinished work; a finished result stays.
+        """Cancel a request and take it out of the queue; a finished result stays.
 
-        Raises OutputError where the work cannot be discarded.
+        Raises OutputError where its unfinished work cannot be discarded.
         """
         with self.changed:
             entry = self.entries.pop(number, None)
             if entry is None:
                 return
             self._file(number).unlink(missing_ok=True)
-            is_running = self.running == number
-            self._stop_if_running(number)
-        if not is_running and entry.state != "done":
-            self._discard(entry)
+            if self.running == number:
+                self.stopping = True
+                self.changed.notify_all()
+            elif entry.state != "done" and (entry.begun or entry.state != "cancelled"):
+                if entry.begun:
+                    discard_unfinished(Path(entry.request.target))
+                self._remove_empty_folders([entry])
 
-    def _discard(self, entry: Entry) -> None:
-        """Remove the unfinished work of a job, and the folders that were made for it. Raises OutputError."""
-        request = entry.request
-        if entry.begun:
-            discard_unfinished(Path(request.target))
-        if not request.restore_into:
-            return
-        with self.changed, suppress(OSError):  # at the first that holds anything
-            running = self.entries.get(self.running or 0)
-            needed = Path(running.request.target).parents if running else ()
-            for folder in Path(request.target).parents:
-                if folder.is_relative_to(request.restore_into) and folder not in needed and folder.exists():
-                    folder.rmdir()
+    def clear(self) -> None:
+        """Take the finished and the cancelled requests out of the queue. Raises as `remove`."""
+        with self.changed:
+            for entry in self.select("done", "cancelled"):
+                self.remove(entry.number)
+
+    def _discard(self, entries: list[Entry]) -> None:
+        """Remove the unfinished work of jobs that do not run. One whose work stays has failed, and says why."""
+        for entry in entries:
+            if not entry.begun:
+                continue
+            try:
+                discard_unfinished(Path(entry.request.target))
+                entry.begun = False
+                entry.frames = None
+            except OutputError as error:
+                entry.state = "failed"
+                entry.lines = (str(error),)
+                self._keep(entry)
+            self._save(entry)
+        self._remove_empty_folders(entries)
+
+    def _remove_empty_folders(self, entries: list[Entry]) -> None:
+        """Remove the folders that were made for the results of jobs."""
+        running = self.entries.get(self.running or 0)
+        needed = Path(running.request.target).parents if running else ()
+        requests = (entry.request for entry in entries if entry.request.restore_into)
+        for parent, output in {(Path(request.target).parent, request.restore_into) for request in requests}:
+            with suppress(OSError):  # at the first that holds anything
+                for folder in (parent, *parent.parents):
+                    if folder.is_relative_to(output) and folder not in needed and folder.exists():
+                        folder.rmdir()
 
     def revise(self, estimate: Callable[[Request], float | None]) -> None:
         """Give the unfinished requests new estimates. estimate: returns seconds, or None to keep the old ones."""
@@ -231,6 +349,9 @@ class Queue:
         with self.changed:
             return sorted(self.entries.values(), key=lambda entry: entry.place)
 
+    def select(self, *states: State) -> list[Entry]:
+        return [entry for entry in self.listed() if entry.state in states]
+
     def find_number(self, identity: str) -> int:
         """Return the number of a job. Raises OutputError if it has left the queue."""
         for entry in self.listed():
@@ -255,11 +376,6 @@ class Queue:
     def _find_ready(self) -> Entry | None:
         waiting = (entry for entry in self.listed() if entry.state == "waiting")
         return next((entry for entry in waiting if all(map(self.has_folder.get, entry.request.folders))), None)
-
-    def _stop_if_running(self, number: int) -> None:
-        if self.running == number:
-            self.stopping = True
-        self.changed.notify_all()
 
     def _report(self, entry: Entry, progress: Progress) -> None:
         """Take note of progress, wait while the machine is held, and stop where that is asked for."""
@@ -350,30 +466,41 @@ class Queue:
     def _end(self, entry: Entry, state: State, lines: tuple[str, ...], ok: bool = False) -> None:
         with self.changed:
             self.running, entry.progress = None, None
-            removed = self.entries.get(entry.number) is not entry
+            is_kept = self.entries.get(entry.number) is entry
+            if is_kept:
+                self._keep(entry)  # its target may have changed
+            if state != "done" and (entry.state == "cancelled" or not is_kept):
+                entry.summary = ""
+                entry.has_other_job = entry.has_damaged_source = False
+                self._discard([entry])
+                return
             entry.has_damaged_source &= state == "failed"
             if entry.state == "running" or state != "waiting":  # it can end before it hears that it should pause
                 entry.state, entry.lines, entry.ok = state, lines, ok
-            entry.frames = None if removed else frames_of(entry.request)
+            entry.frames = frames_of(entry.request)
             self._save(entry)
             if state == "done":
                 self._forget(self._list_outdated(entry, "done"))
-        if removed and state != "done":
-            try:
-                self._discard(entry)
-            except OutputError as error:
-                with self.changed:
-                    self.entries[entry.number] = entry
-                    self._end(entry, "failed", (str(error),))
 
-    def _list_outdated(self, new: Entry, state: State) -> list[Entry]:
-        """Return the entries of a state that a new one for the same result makes pointless."""
+    def _list_outdated(self, new: Entry, *states: State) -> list[Entry]:
+        """Return the entries in these states that a new one for the same result makes pointless."""
 
         def is_outdated(old: Entry) -> bool:
-            is_retried = state == "failed" and old.request.source == new.request.source and not old.begun
+            is_retried = old.state != "done" and old.request.source == new.request.source and not old.begun
             return is_retried or old.request.target == new.request.target
 
-        return [old for old in self.entries.values() if old.state == state and old is not new and is_outdated(old)]
+        related = self._list_related(new.request)
+        return [old for old in related if old.state in states and old is not new and is_outdated(old)]
+
+    def _list_related(self, request: Request) -> list[Entry]:
+        """Return the entries that have or had the source or the target of a request."""
+        numbers = self.by_path[request.source] | self.by_path[request.target]
+        return [self.entries[number] for number in numbers if number in self.entries]
+
+    def _keep(self, entry: Entry) -> None:
+        self.entries[entry.number] = entry
+        for path in (entry.request.source, entry.request.target):
+            self.by_path[path].add(entry.number)
 
     def _forget(self, entries: list[Entry]) -> None:
         for entry in entries:
@@ -386,7 +513,7 @@ class Queue:
         for entry in read_entries(self.folder):
             with logging_errors():
                 entry.frames = frames_of(entry.request) if entry.state in OPEN else None
-            self.entries[entry.number] = entry
+            self._keep(entry)
         self.memory.store_outputs(entry.request.restore_into for entry in reversed(self.listed()))
 
     def _save(self, entry: Entry) -> None:

@@ -16,27 +16,57 @@ from cli.web_ui.queue import Queue
 MOST_ROWS = 200
 """Of each state; a folder can make tens of thousands of jobs."""
 
+MOST_CANCELLED_ROWS = 20
+LATEST_ROWS = 10
+"""Of the rows of a state, so many are of its last jobs, so that one that was just added can be reached."""
+
 
 def count_jobs(queue: Queue) -> dict[str, Any]:
-    """Return the totals. `unfinished` has the keys of the requests that will still be done."""
+    """Return the totals.
+
+    `unfinished` has the keys of the requests that will still be done, and `sources` the names of their sources by
+    folder, which ends with its separator.
+    """
     entries = queue.listed()
     able = [entry for entry in entries if entry.state in OPEN and not queue.find_missing_folder(entry)]
-    estimates = [seconds for seconds in map(estimate_rest, able) if seconds is not None]
-    counts = Counter(entry.state for entry in entries)
+    sources: dict[str, list[str]] = {}
+    for entry in able:
+        folder, separator, name = entry.request.source.rpartition(os.sep)
+        sources.setdefault(folder + separator, []).append(name)
     return {
-        "counts": counts,
-        "seconds": fmean(estimates) * (counts["waiting"] + counts["running"]) if estimates else None,
+        "counts": Counter(entry.state for entry in entries),
+        "seconds": estimate_total([entry for entry in able if entry.state != "paused"]),
         "unfinished": [entry.request.key for entry in able],
+        "sources": sources,
+        "is_adding": any(not batch.is_cancelled for batch in queue.batches),
+        "is_paused": queue.is_paused(),
     }
 
 
+def estimate_total(entries: list[Entry]) -> float | None:
+    """Return the seconds that jobs still take. One without an estimate counts as the others of its kind, if any."""
+    total = 0.0
+    for is_image in (False, True):
+        kind = [entry for entry in entries if entry.request.is_image == is_image]
+        rests = [estimate_rest(entry) for entry in kind]
+        total += sum(filter(None, rests))
+        if unknown := rests.count(None):
+            planned = [entry.request.seconds for entry in kind if entry.request.seconds]
+            if not planned:
+                return None
+            total += unknown * fmean(planned)
+    return total or None
+
+
 def list_rows(queue: Queue, folders: Folders, is_local: bool = True) -> list[dict[str, Any]]:
-    """Return the rows of the latest results, and of the first jobs in every other state, in their order."""
+    """Return the rows of the latest results, and of the first and last jobs in every other state, in their order."""
     by_state: dict[str, list[Entry]] = {}
     for entry in queue.listed():
         by_state.setdefault(entry.state, []).append(entry)
     shown = by_state.pop("done", [])[-MOST_ROWS:]
-    shown += [entry for entries in by_state.values() for entry in entries[:MOST_ROWS]]
+    for state, entries in by_state.items():
+        leading = (MOST_CANCELLED_ROWS if state == "cancelled" else MOST_ROWS) - LATEST_ROWS
+        shown += entries[:leading] + entries[leading:][-LATEST_ROWS:]
     first = by_state.get("waiting", [None])[0]
     return [
         entry_facts(entry, folders, is_local, entry is first, queue.find_missing_folder(entry))
@@ -56,7 +86,14 @@ def entry_facts(
     of_failure = ["log"] if entry.is_damaged else ["resume", *["restart"] * entry.has_other_job, "log"]
     if entry.has_damaged_source:
         of_failure = [*of_result, "accept", *of_failure]
-    actions = {"done": [*of_result, "log"], "failed": of_failure, "paused": ["resume"]}.get(entry.state)
+    actions = {
+        "waiting": ["pause", "cancel"] + ["next"] * (not is_next),
+        "running": ["pause", "cancel"],
+        "paused": ["resume", "cancel"],
+        "cancelled": ["resume", "remove"],
+        "done": [*of_result, "log", "remove"],
+        "failed": [*of_failure, "remove"],
+    }
     has_failed = entry.state == "failed" and not entry.is_damaged
     return {
         "id": entry.identity,
@@ -69,7 +106,7 @@ def entry_facts(
         "result_name": target.name,
         "detail": f"{missing} is missing; connect its drive" if missing else shortened(detail_of(entry), folders),
         "lines": word_notes(entry.lines, folders),
-        "actions": [*(actions or ["pause"]), "remove"] + ["next"] * (entry.state == "waiting" and not is_next),
+        "actions": actions[entry.state],
     }
 
 

@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from itertools import chain, count
@@ -14,13 +14,14 @@ from cli.web_ui.controls import controls_from
 from cli.web_ui.earlier import EarlierResults
 from cli.web_ui.entries import OPEN, Entry
 from cli.web_ui.facts import shortened
+from cli.web_ui.naming import describe_difference
 from cli.web_ui.planning import OpenFile, Planner, Settled
+from cli.web_ui.queue import Batch, StoppedError
 from cli.web_ui.request import Request
 from cli.web_ui.work import build_item
 from osediff_video import MADE_EARLIER, OseDiffError, OutputError, RestoreItem, find_sources
 from osediff_video.files.target import shorten_name
 from osediff_video.options.control_wording import name_controls
-from osediff_video.options.model_labels import label_model
 
 EARLIER = ("ask", "replace", "keep", "skip")
 IN_QUEUE = "is in the queue with other settings; replacing it discards its finished frames"
@@ -31,12 +32,13 @@ class Start:
     """Carry out one click on the start button.
 
     earlier: what happens to results with other settings: "ask" queues nothing and returns them, "replace", "keep"
-    both, or "skip". report: called with a line of progress.
+    both, or "skip". report: called with a line of progress. batch: of the queue, which may pause or cancel it.
     """
 
     planner: Planner
     earlier: str
     report: Callable[[str], None] = lambda _: None
+    batch: Batch = field(default_factory=Batch)
     errors: list[str] = field(default_factory=list)
     conflicts: dict[str, str] = field(default_factory=dict)  # what is in the way, by target
     suspects: set[str] = field(default_factory=set)  # sources whose findings in the browser have failed
@@ -52,25 +54,33 @@ class Start:
         if self.earlier not in EARLIER:
             raise OseDiffError(f"earlier: expected one of {', '.join(EARLIER)}, got {self.earlier!r:.40}")
         sequences: list[OpenFile] = []
+        with suppress(StoppedError):
+            requests = self.check_all(files, sequences)
+            if self.conflicts and self.earlier == "ask":
+                return {"errors": [], "conflicts": list(self.conflicts.values())}
+            self.queue_all(requests, skipped)
+            for file in self.counting(sequences, "Queueing", len(sequences)):
+                with self.noting_errors():
+                    self.planner.actions.add(file["source"], controls_from(file["controls"]), self.batch)
+        return {"errors": [shortened(error, self.planner.folders) for error in dict.fromkeys(self.errors)]}
+
+    def check_all(self, files: Sequence[OpenFile], sequences: list[OpenFile]) -> list[Request]:
+        """Return the requests that have work to do, and add the image sequences to a list."""
         requests = []
         named = self.name_results(self.collect(files, sequences))
         for settled in self.counting(named, "Checking", len(files)):
             with self.noting_errors(), arguments_checked():
                 if checked := self.check(settled):
                     requests.append(checked)
-        if self.conflicts and self.earlier == "ask":
-            return {"errors": [], "conflicts": list(self.conflicts.values())}
-        actions = self.planner.actions
+        return requests
+
+    def queue_all(self, requests: list[Request], skipped: Sequence[OpenFile]) -> None:
         self.planner.names.store_roots([Path(request.source) for request in requests])
         for request in self.counting(requests, "Queueing", len(requests)):
             with self.noting_errors(), arguments_checked():
                 if request.source not in self.unread or self.can_restore(request):
                     self.queue_as_answered(request)
         self.report_refused(skipped, requests)
-        for file in sequences:
-            with self.noting_errors():
-                actions.add(file["source"], controls_from(file["controls"]))
-        return {"errors": [shortened(error, actions.folders) for error in dict.fromkeys(self.errors)]}
 
     def queue_as_answered(self, request: Request) -> None:
         if request.target not in self.conflicts:
@@ -83,12 +93,14 @@ class Start:
             self.queue_job(self.name_second(request))
 
     def queue_job(self, request: Request) -> None:
-        self.planner.actions.queue.add(request)
+        self.planner.actions.queue.add(request, self.batch)
         self.planner.names.reserve(request)
         self.targets.add(request.target)
 
     def counting[Item](self, items: Iterable[Item], verb: str, total: int) -> Iterator[Item]:
+        """Yield the items and report the progress. Raises StoppedError once the batch is cancelled."""
         for number, item in enumerate(items, 1):
+            self.batch.check()
             self.report(f"{verb} file {number:,} of {total:,}")
             yield item
 
@@ -228,10 +240,12 @@ class Start:
         return {entry.request.target for entry in self.planner.actions.queue.listed() if entry.state == "done"}
 
     def name_second(self, request: Request) -> Request:
-        """Return the request under a free name that tells its model: a (Best).mp4."""
+        """Return the request under a free name that tells it from the other result: a (Best).mp4, a (x2).mp4."""
         target = Path(request.target)
-        label = label_model(request.model)
-        marks = chain([label], (f"{label} {number}" for number in count(2)))
+        rival = self.open_jobs.get(request.target)
+        parts = describe_difference(request, rival and rival.request)
+        numbered = ([*parts, f"version {number}"] for number in count(2))
+        marks = map(", ".join, chain([parts] if parts else [], numbered))
         paths = (shorten_name(target, f" ({mark})") for mark in marks)
         free = next(path for path in paths if not path.exists() and str(path) not in self.targets)
         return replace(request, target=str(free), is_named=True)

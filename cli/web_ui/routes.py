@@ -3,6 +3,7 @@
 import mimetypes
 import re
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qsl, unquote
@@ -128,31 +129,32 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
 
 def list_queue_routes(actions: Actions, planner: Planner, waits: Waits, is_local: bool) -> list[BaseRoute]:
     """Return the routes that change the queue."""
+    queue = actions.queue
 
     def jobs() -> Body:
         return {"jobs": actions.listed(is_local)} | count_jobs(actions.queue)
 
     def restore(body: Body) -> Body:
-        with waits.reporting(body.get("client", "")) as report:
-            return Start(planner, body["earlier"], report).add(body["files"], body.get("skipped", ())) | jobs()
+        with waits.reporting(body.get("client", "")) as report, queue.adding(bool(body.get("paused"))) as batch:
+            added = Start(planner, body["earlier"], report, batch).add(body["files"], body.get("skipped", ()))
+        return added | {"paused": bool(batch.paused_with)} | jobs()
 
     def act(body: Body) -> Body:
         actions.act(actions.queue.find_number(body["job"]), body["action"], is_local)
         return jobs()
 
-    def act_on_all(action: Callable[[int], None], *states: str) -> Body:
-        with actions.queue.changed:  # or a job would start meanwhile
-            for entry in actions.queue.listed():
-                if entry.state in states:
-                    action(entry.number)
+    def act_on_all(action: Callable[[], None]) -> Body:
+        action()
         return jobs()
 
     return [
         post("restore", restore),
-        post("queue/pause", lambda _: act_on_all(actions.queue.pause, "running", "waiting")),
-        post("queue/resume", lambda _: act_on_all(actions.queue.resume, "paused")),
-        post("queue/cancel", lambda _: act_on_all(actions.queue.remove, "waiting")),
-        post("queue/clear", lambda _: act_on_all(actions.queue.remove, "done")),
+        post("queue/pause", lambda _: act_on_all(queue.pause_all)),
+        post("queue/resume", lambda _: act_on_all(queue.resume_all)),
+        post("queue/cancel", lambda _: act_on_all(queue.cancel_all)),
+        post("queue/cancel-waiting", lambda _: act_on_all(partial(queue.cancel_all, ("waiting",)))),
+        post("queue/retry", lambda _: act_on_all(queue.retry_cancelled)),
+        post("queue/clear", lambda _: act_on_all(queue.clear)),
         post("queue/{job}/{action}", act),
     ]
 

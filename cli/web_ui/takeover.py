@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 import platformdirs
 from filelock import Timeout
 
-from cli.web_ui.entries import Entry, create_nonce, list_numbers, locate_entry, read_entries
+from cli.web_ui.entries import UNFINISHED, Entry, create_nonce, list_numbers, locate_entry, read_entries
 from cli.web_ui.folders import LOOPBACK, Folders, locate_personal_output
 from cli.web_ui.json_files import read_json, write_json
 from image_core.storage.locks import make_lock
@@ -83,5 +83,7 @@ def move_entries(queue: Path, place: Path, is_wanted: Callable[[Entry], bool] = 
             file = locate_entry(queue, entry.number)
             if not entry.is_damaged:
                 moved = {"rank": None, "origin": entry.origin or queue.name, "nonce": create_nonce()}
+                if entry.state in UNFINISHED:
+                    moved["state"] = entry.state
                 write_json(file, read_json(file) | moved)
             file.rename(locate_entry(place, number))

@@ -195,7 +195,7 @@ def test_a_job_is_cancelled_from_another_tab(page, chromium, served, films):
         start(page)
         shown_in(page.locator("#start-error"), "clip_x3.mp4: is in the queue already")
         button(other, "Cancel clip_x3.mp4").click()
-        job(other, "clip_x3.mp4").wait_for(state="detached")
+        clear(other, "clip_x3.mp4")
     job(page, "clip_x3.mp4").wait_for(state="detached")
     for _ in range(600):  # the model may be loading: it stops at its first frame
         if not job_folder(films / "Restored/clip_x3.mp4").exists():

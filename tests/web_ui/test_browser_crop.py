@@ -183,7 +183,7 @@ def test_a_photograph_takes_its_own_crop_but_not_that_of_the_videos(page, films)
     page.locator("#files .file", has_text="bars.mp4").click()
     command_has(page, "--crop auto")
 
-    start(page)
+    button(page, "Restore all").click()
     button(page, "Compare scan.png").click(timeout=LONG_MS)
     page.locator("#result").wait_for()
     result = page.request.get(page.locator(".after img").evaluate("image => image.src")).body()

@@ -141,7 +141,7 @@ def test_the_icon_finds_the_queue_settings_and_both_kept_results_of_a_start_else
                 start(page)
             assert len(answer.value.json()["jobs"]) == 3
         button(page, "Cancel tape.mp4").click()
-        job(page, "tape.mp4").wait_for(state="detached")
+        shown_in(job(page, "tape.mp4"), "cancelled")
     assert list_results(home / "Videos/Restored") == [
         "Family/print (Fast).jpg",
         "Family/print.jpg",

@@ -107,7 +107,7 @@ def test_a_folder_of_frames_can_be_opened_as_photographs(page, films):
     for number in range(3):
         Image.fromarray(sample_image(0)).save(films / f"burst/{number}.png")
     open_source(page, "burst")
-    shown_in(page.locator("#total"), "Makes 1 video")
+    shown_in(page.locator("#total"), "Makes 1 image sequence")
     button(page, "Open as photographs").click()
     shown_in(page.locator("#total"), "Makes 3 photographs")
 
@@ -137,7 +137,7 @@ def test_one_button_restores_videos_and_albums_and_results_are_not_reopened(page
     page.locator("#own-settings").check()
     control(page, "Resolution").select_option("x2")
     shown_in(page.locator("#plan-text"), "128x96")
-    button(page, "Restore 3 files").click()
+    button(page, "Restore all").click()
     shown_in(job(page, "1.jpg"), "took", LONG_MS)
     for name, size in {"0.jpg": (128, 96), "1.jpg": (192, 256)}.items():
         with Image.open(films / "Family/Restored/Family/Album" / name) as image:
@@ -160,9 +160,9 @@ def test_all_waiting_jobs_are_cancelled_at_once(page, films):
         button(page, "Restore 3 files").click()
         shown_in(job(page, "0.mp4"), "running")
         button(page, "Cancel waiting").click()
-        job(page, "1.mp4").wait_for(state="detached")
+        shown_in(job(page, "1.mp4"), "cancelled")
         button(page, "Cancel 0.mp4").click()
-        job(page, "0.mp4").wait_for(state="detached")
+        shown_in(job(page, "0.mp4"), "cancelled")
 
 
 def test_colour_and_faces_are_offered_for_photographs_and_tape_repairs_for_videos(page, films):

@@ -110,7 +110,7 @@ def test_a_folder_opens_and_is_queued_with_settings_by_file(page, films, count):
     page.locator("#files li:nth-child(2) button").first.click()
     assert page.locator("[name=size]").input_value() == "x1"
 
-    start(page)
+    button(page, "Restore all").click()
     page.locator("#close-all").click()
     shown_in(job(page, "002.mp4"), "took")
     results = folder / "done/Restored" / folder.name

@@ -121,7 +121,7 @@ def test_what_another_version_queued_or_a_disk_damaged_is_shown_and_waits_for_a_
         until(lambda: state(queue) == "done")
         queue.remove(2)
         queue.remove(3)
-    assert [path.name for path in folder.glob("*.json")] == ["000001.json"]
+    assert [path.name for path in folder.glob("0*.json")] == ["000001.json"]
 
 
 def test_a_cancelled_request_leaves_nothing_behind_and_touches_nothing_else(tmp_path, request_of, video):

@@ -1,5 +1,5 @@
 // The open files and what the buttons do with them. The server owns the queue.
-import { $, api, client, clock, count, duration, element, listSome, say, showElapsed, size } from './common.js';
+import { $, api, client, clock, duration, element, listSome, say, showElapsed, size } from './common.js';
 import * as crop from './crop.js';
 import * as fileList from './files.js';
 import * as folders from './folders.js';
@@ -7,6 +7,7 @@ import * as live from './live.js';
 import * as models from './models.js';
 import * as presets from './presets.js';
 import * as queue from './queue.js';
+import * as selection from './selection.js';
 import * as settings from './settings.js';
 import * as start from './start.js';
 import * as summary from './summary.js';
@@ -60,19 +61,18 @@ function render() {
 }
 
 function renderFiles() {
-  $('file-count').textContent = count(files.length, 'file');
   fileList.show(files, file);
   renderPlan();
 }
 
-/** Show the plan of the current file, and what the start button makes of all. */
+/** Show the plan of the current file, and what the start button makes of the chosen ones. */
 function renderPlan() {
   const valid = plan && !plan.refused;
   summary.show(valid ? plan : null, planning);
   summary.showHints(valid ? plan : null);
   $('plan').hidden = !file || Boolean(result);
   $('plan-text').textContent = valid ? `${plan.summary}; ${plan.is_finished ? 'saved earlier' : 'save'} as ${plan.place}` : plan?.refused ?? 'analyzing…';
-  start.show(files, files.length === 1 && !valid);
+  start.show(valid ? null : file);
 }
 
 /** Show the first that exists: a result, the playing source, a current preview, an outdated one, a frame of the source. */
@@ -159,6 +159,7 @@ async function inspect(changed = true) {
 async function open(path, show = true, asPhotos = false) {
   const opened = await api('open', { source: path, as_photos: asPhotos, client });
   workspace.add(opened);
+  fileList.reset();
   complain(listSome(opened.skipped.map(({ label, reason }) => `${label}: ${reason}`)).join('\n'));
   if (show) select(files.find((one) => one.source === opened.source)); else render();
 }
@@ -273,6 +274,9 @@ async function compare(id) {
   else showResult({ ...job, speed: 1 / job.slowdown, failed: job.video ? excerpt : unplayable });
 }
 
+/** What the opened folders hold besides goes into the report only with all their files. */
+const restore = (chosen) => start.restore(chosen, chosen.length === files.length ? workspace.skipped : [], requestOf, renderFiles);
+
 /** Plan again when a missing output folder is back. */
 async function watchOutput() {
   if (!plan?.refused || planning) return;
@@ -310,11 +314,12 @@ async function poll() {
     $('offline').hidden = false;
     $('wait').hidden = true;
   }
-  setTimeout(poll, busy ? BUSY_POLL_MS : POLL_MS);
+  setTimeout(poll, busy || start.isQueueing() ? BUSY_POLL_MS : POLL_MS);
 }
 
 fileList.start({
-  select,
+  view: select,
+  chosen: renderFiles,
   close(one) {
     workspace.close(one);
     select(one === file ? files[0] : file);
@@ -408,7 +413,8 @@ $('comparison-close').onclick = () => {
   render();
   $('preview').focus();
 };
-$('restore').onclick = () => start.restore(files, workspace.skipped, requestOf, renderFiles);
+$('restore').onclick = () => restore(selection.listChosen());
+$('restore-all').onclick = () => restore(selection.listFound());
 $('play-source').onclick = playSource;
 $('open').onsubmit = (event) => { event.preventDefault(); openNamed($('path').value); };
 $('sample').onclick = () => openNamed(api('sample', {}).then((answer) => answer.source));

@@ -1,10 +1,12 @@
 // The list of open files, each with a thumbnail and what Restore would do with it.
 // Files are looked at one at a time, those in view first, and rows are built as they come near, so that tens of thousands open at once.
-import { $, Offline, api, element } from './common.js';
+import { $, Offline, api, clamp, count, element } from './common.js';
+import * as selection from './selection.js';
 import { pictureOf } from './timeline.js';
 
 const MOST_ESTIMATED = { photos: 30, videos: 100 };  // the total is scaled up from them
 const ROWS_AT_ONCE = 100;
+const ROW_PX = 60;  // as in files.css
 const EARLIER = {
   finished: 'Restored',
   damaged: 'Restored in part: the source is damaged',
@@ -18,7 +20,9 @@ const findings = new WeakMap();  // by file: the server's answer, and what it wa
 const inView = new Set();
 let estimated = [];
 let app = null;
-let selected = null;
+let files = [];
+let current = null;  // the file in the viewer
+let focused = null;  // the file that the Tab key leads to
 let fetching = false;
 
 const observer = new IntersectionObserver((entries) => {
@@ -35,7 +39,7 @@ const approach = new IntersectionObserver((entries) => {
   }
 }, { root: $('files'), rootMargin: '600px' });
 
-/** callbacks: select(file), close(file), requestOf(file), keyOf(file), describeOwn(file), isBusy() and found(). */
+/** callbacks: view(file), close(file), chosen(), requestOf(file), keyOf(file), describeOwn(file), isBusy() and found(). */
 export function start(callbacks) { app = callbacks; }
 
 /** Return the findings on a file under its present settings, or null. */
@@ -47,50 +51,103 @@ export function getFindings(file) {
 /** Return the files whose findings make up the estimate; of many, some from all over the list. */
 export const listEstimated = () => estimated;
 
-function chooseEstimated(files) {
+function chooseEstimated(chosen) {
   const thin = (all, most) => all.filter((_, index) => index % Math.ceil(all.length / most) === 0);
-  const { photos = [], videos = [] } = Object.groupBy(files, (file) => (file.kind === 'photo' ? 'photos' : 'videos'));
+  const { photos = [], videos = [] } = Object.groupBy(chosen, (file) => (file.kind === 'photo' ? 'photos' : 'videos'));
   return [...thin(photos, MOST_ESTIMATED.photos), ...thin(videos, MOST_ESTIMATED.videos)];
 }
 
 /** Look at the files again: a finished job has changed what is left to do, or a preview has measured it. */
 export function forget(sources) {
   if (!sources.size) return;
-  for (const file of rows.keys()) {
+  for (const file of files) {
     if (sources.has(file.source) && findings.has(file)) findings.get(file).outdated = true;
   }
 }
 
-export function show(files, current) {
-  if (files.length !== rows.size || !files.every((file) => rows.has(file))) updateRows(files);
+export function show(open, shown) {
+  const previous = current;
+  files = open;
+  current = shown;
+  if (!files.length) reset();
+  selection.update(files);
+  updateRows(selection.listFound());
   buildRows(rows.get(current));
-  const previous = selected;
-  selected = current;
+  if (current !== previous) {
+    focused = current;
+    rows.get(current)?.scrollIntoView({ block: 'nearest' });
+  }
   for (const file of [previous, ...listWanted()]) fillRow(file);
-  if (current !== previous) rows.get(current)?.scrollIntoView({ block: 'nearest' });
+  showSelection();
   fetchMissing();
 }
 
-function updateRows(files) {
-  const open = new Set(files);
-  for (const file of rows.keys()) {
-    if (!open.has(file)) removeRow(file);
+/** End the search and the selection, so that Restore takes all files. */
+export function reset() {
+  selection.clear();
+  if (!$('search').value) return;
+  $('search').value = '';
+  search();
+}
+
+function search() {
+  selection.search($('search').value);
+  for (const watching of [observer, approach]) watching.disconnect();
+  for (const row of new Set(rows.values())) row.remove();
+  for (const known of [rows, unbuilt, inView]) known.clear();
+  app.chosen();
+  $('files').scrollTop = 0;
+}
+
+function showSelection() {
+  const found = selection.listFound();
+  const selected = selection.listSelected().length;
+  const visible = found.filter(selection.has).length;
+  const write = (id, text) => { if ($(id).textContent !== text) $(id).textContent = text; };  // or it is read out again
+  write('file-count', (found.length < files.length ? `${found.length} of ` : '') + count(files.length, 'file'));
+  write('selection-count', [selected && `${selected} selected`, selected > visible && `${selected - visible} hidden`].filter(Boolean).join(', '));
+  Object.assign($('select-all'), { checked: visible > 0 && visible === found.length, indeterminate: selected > 0 && visible < found.length });
+  $('choosing').hidden = files.length < 2 && !$('search').value;
+  $('files').ariaRowCount = found.length;
+  estimated = chooseEstimated(selection.listChosen());
+  markRows();
+}
+
+/** Show which rows are selected. Only one is a stop of the Tab key. */
+function markRows() {
+  const found = selection.listFound();
+  if (!rows.has(focused)) [focused] = found;
+  for (const [index, file] of found.entries()) {
+    const row = rows.get(file);
+    if (!row || unbuilt.has(row)) continue;
+    const marks = [index, selection.has(file), file === focused].join();
+    if (row.dataset.marks === marks) continue;
+    row.dataset.marks = marks;
+    row.ariaRowIndex = index + 1;
+    row.ariaSelected = row.querySelector('input').checked = selection.has(file);
+    for (const button of row.querySelectorAll('button')) button.tabIndex = file === focused ? 0 : -1;
   }
-  const added = files.filter((file) => !rows.has(file));
+}
+
+function updateRows(found) {
+  const listed = new Set(found);
+  for (const file of rows.keys()) {
+    if (!listed.has(file)) removeRow(file);
+  }
+  const added = found.filter((file) => !rows.has(file));
   const firstUpload = $('files').querySelector('.uploading');
   for (let start = 0; start < added.length; start += ROWS_AT_ONCE) {
     const placeholder = createPlaceholder(added.slice(start, start + ROWS_AT_ONCE));
     $('files').insertBefore(placeholder, firstUpload);
     if (!start) buildRows(placeholder);
   }
-  estimated = chooseEstimated(files);
 }
 
-function createPlaceholder(files) {
-  const placeholder = Object.assign(element('li'), { className: 'unbuilt' });
-  placeholder.style.setProperty('--rows', files.length);
-  for (const file of files) rows.set(file, placeholder);
-  unbuilt.set(placeholder, files);
+function createPlaceholder(some) {
+  const placeholder = Object.assign(element('li'), { className: 'unbuilt', ariaHidden: true });
+  placeholder.style.setProperty('--rows', some.length);
+  for (const file of some) rows.set(file, placeholder);
+  unbuilt.set(placeholder, some);
   approach.observe(placeholder);
   return placeholder;
 }
@@ -101,6 +158,7 @@ function buildRows(placeholder) {
   placeholder.replaceWith(...unbuilt.get(placeholder).map(createRow));
   unbuilt.delete(placeholder);
   approach.unobserve(placeholder);
+  markRows();
 }
 
 function createRow(file) {
@@ -108,7 +166,8 @@ function createRow(file) {
   const [name, ...folders] = file.label.split('/').reverse();
   row.querySelector('.file-name').textContent = name;
   row.querySelector('.file-folder').textContent = folders.reverse().join('/');
-  row.querySelector('.file').onclick = () => app.select(file);
+  row.querySelector('.file').onclick = (event) => pick(file, event);
+  Object.assign(row.querySelector('input'), { ariaLabel: `Select ${file.label}`, onclick: ({ shiftKey }) => pick(file, { shiftKey, ctrlKey: true }) });
   Object.assign(row.querySelector('.close'), { ariaLabel: `Close ${file.label}`, onclick: () => app.close(file) });
   rows.set(file, row);
   fileOfRow.set(row, file);
@@ -134,17 +193,17 @@ function fillRow(file) {
   if (!row || unbuilt.has(row)) return;
   const found = findings.get(file);
   row.dataset.state = getFindings(file)?.state ?? 'waiting';
-  Object.assign(row.querySelector('.file'), { ariaCurrent: file === selected, title: `${file.label}\n${found?.summary ?? ''}` });
+  Object.assign(row.querySelector('.file'), { ariaCurrent: file === current, title: `${file.label}\n${found?.summary ?? ''}` });
   row.querySelector('.findings').textContent = found?.findings?.join(', ') ?? found?.summary ?? 'Analyzing…';
   row.querySelector('.earlier').textContent = EARLIER[found?.earlier] ?? '';
   row.querySelector('.tip').textContent = (found?.hints ?? []).filter((hint) => !hint.action.startsWith('Use ')).map((hint) => `${hint.action}?`).join(' ');
   row.querySelector('.own').textContent = app.describeOwn(file);
 }
 
-/** Return the selected file, then those in view. */
+/** Return the current file, then those in view. */
 function listWanted() {
   const visible = [...inView].map((row) => fileOfRow.get(row));
-  return rows.has(selected) ? [selected, ...visible] : visible;
+  return rows.has(current) ? [current, ...visible] : visible;
 }
 
 async function fetchMissing() {
@@ -181,12 +240,70 @@ async function loadFindings(file) {
   app.found();
 }
 
+function focus(file) {
+  if (!file) return;
+  buildRows(rows.get(file));
+  focused = file;
+  markRows();
+  rows.get(file).querySelector('.file').focus({ preventScroll: true });
+  rows.get(file).scrollIntoView({ block: 'nearest' });
+}
+
+/** Select as a click with these keys does. While an arrow key is held, the files that pass are not planned. */
+function pick(file, { shiftKey, ctrlKey, metaKey, repeat }) {
+  const adds = ctrlKey || metaKey;
+  if (shiftKey) selection.selectRange(file, focused, adds);
+  else if (adds) selection.toggle(file);
+  else selection.selectOnly(file);
+  focus(file);
+  if (shiftKey || adds || repeat) app.chosen(); else app.view(file);
+}
+
+/** Return the file that a key leads to, if it is one that moves. */
+function findNeighbour(file, key) {
+  const found = selection.listFound();
+  const page = Math.max(1, Math.floor($('files').clientHeight / ROW_PX));
+  const step = { ArrowUp: -1, ArrowDown: 1, PageUp: -page, PageDown: page, Home: -Infinity, End: Infinity }[key];
+  return step && found[clamp(found.indexOf(file) + step, 0, found.length - 1)];
+}
+
 $('files').onkeydown = (event) => {
-  const row = event.target.closest('li');
-  const neighbours = { ArrowUp: row?.previousElementSibling, ArrowDown: row?.nextElementSibling };
-  const button = neighbours[event.key]?.querySelector('.file');
-  if (!button) return;
+  const file = fileOfRow.get(event.target.closest('li'));
+  if (!file || event.altKey) return;
+  const next = findNeighbour(file, event.key);
+  const onlyMoves = (event.ctrlKey || event.metaKey) && !event.shiftKey;
+  if (next && onlyMoves) focus(next);
+  else if (next) pick(next, event);
+  else if (event.key === ' ' && event.target.matches('.file')) pick(file, { shiftKey: event.shiftKey, ctrlKey: true });
+  else if (event.key === 'ArrowLeft') focus(file);
+  else if (event.key === 'ArrowRight') rows.get(file).querySelector('.close').focus();
+  else return;
   event.preventDefault();
-  button.focus();
-  button.click();
+  const wasHeld = next && event.repeat && !onlyMoves && !event.shiftKey;
+  $('files').onkeyup = wasHeld ? () => { $('files').onkeyup = null; app.view(next); } : null;
+};
+$('library').onkeydown = (event) => {
+  if (event.key !== 'Escape' || (event.target === $('search') && event.target.value)) return;  // the browser empties the field
+  const wasInList = $('files').contains(event.target);
+  if (selection.listSelected().length) selection.clear(); else reset();
+  app.chosen();
+  if (wasInList) focus(focused);
+};
+document.addEventListener('keydown', (event) => {
+  const isSelectAll = (event.ctrlKey || event.metaKey) && !event.shiftKey && !event.altKey && event.key.toLowerCase() === 'a';
+  if (!isSelectAll || !files.length || event.target.closest('dialog, textarea, input:not([type=checkbox], [type=range])')) return;
+  event.preventDefault();
+  selection.selectFound();
+  app.chosen();
+  focus(focused);
+});
+$('search').oninput = search;
+$('search').onkeydown = (event) => {
+  if (!['ArrowDown', 'Enter'].includes(event.key) || event.isComposing) return;
+  event.preventDefault();
+  focus(selection.listFound()[0]);
+};
+$('select-all').onchange = ({ target }) => {
+  if (target.checked) selection.selectFound(); else selection.clear();
+  app.chosen();
 };

@@ -19,12 +19,12 @@ export function start(setup, { began, added, failed, listOpen, joined }) {
     for (const one of [...companions, ...sources]) {
       try {
         const path = await upload(one, sources.length ? first : findOwner(one.name, listOpen()), setup);
-        one.button.parentElement.remove();
+        one.button.closest('li').remove();
         first ||= path ?? '';
         if (path && isCompanion(one)) sent.push(path);
         else if (path) await added(path);
       } catch (error) {
-        one.button.parentElement.remove();
+        one.button.closest('li').remove();
         failed(`${one.name}: ${error.message}`);
       }
     }
@@ -78,9 +78,10 @@ function findOwner(name, files) {
 
 /** Return the button of a waiting upload, which cancels it. */
 function createRow(name) {
-  const row = $('files').appendChild(Object.assign(element('li'), { className: 'uploading' }));
+  const row = $('files').appendChild(Object.assign(element('li'), { className: 'uploading', role: 'row' }));
+  const cell = row.appendChild(Object.assign(element('span'), { role: 'gridcell' }));
   const button = element('button', `${name}: waiting`);
-  return row.appendChild(Object.assign(button, { title: 'Cancel the upload', onclick: () => row.remove() }));
+  return cell.appendChild(Object.assign(button, { title: 'Cancel the upload', onclick: () => row.remove() }));
 }
 
 /** Return the path of the copy, or null if the user cancelled. XMLHttpRequest, since fetch reports no upload progress. */
