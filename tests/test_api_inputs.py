@@ -1,6 +1,7 @@
 """Python takes what its users hold: PIL images, grey and RGBA arrays, presets and folders."""
 
 import pickle
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -17,6 +18,7 @@ from osediff_video import (
     load_upscaler,
     preview,
     probe,
+    read_preset,
     upscale,
     upscale_frames,
     upscale_image,
@@ -131,6 +133,15 @@ def test_every_function_takes_the_models_scale(clip):
     assert load_upscaler(**arguments)(RGB).shape[1] == 48
     assert next(upscale_frames([RGB], **arguments)).shape[1] == 48
     assert probe(clip, **arguments).target.name == upscale(clip, **arguments).target.name == "in_x2.mkv"
+
+
+@pytest.mark.integration
+def test_the_options_of_a_preset_need_not_take_effect():
+    preset = read_preset("vhs")
+    given = {"model": "none", "options": preset.image}
+    assert next(upscale_frames([RGB], video=replace(preset.video, temporal="off"), **given)).shape[2] == 3
+    with pytest.raises(ValueError, match="keep_date has no effect"):
+        upscale_frames([RGB], video=replace(preset.video, keep_date=True), **given)
 
 
 def test_a_scale_beside_a_size_is_refused(model):

@@ -33,6 +33,9 @@ from osediff_video.options.video import VideoOptions
 from osediff_video.planning.presets import read_preset
 from osediff_video.planning.resolve import ResolvedJob, resolve_job
 
+MET_ANYWAY = {"prefilter"}
+"""A model that ignores this option includes the restoration that it asks for."""
+
 
 @dataclass(frozen=True)
 class Call:
@@ -81,6 +84,7 @@ def prepare_call(
     if scale is not None and (size or given.video.size):
         raise ValueError("scale has no effect: size decides; leave one of them out")
     changed = list_changed(given.options, given.video, given.encoding) | {"precision", "engine"}
+    changed -= {*list_preset_values(given), *MET_ANYWAY}
     is_open = leaves_scale_open(given.model, scale, given.options)
     tell = choose_report(given.model, report)
     backend = backend if isinstance(given.model, Upscaler | PipelineModel) else backend.beside(beside)
@@ -99,6 +103,16 @@ def prepare_call(
     return call
 
 
+def list_preset_values(given: Arguments[Model]) -> set[str]:
+    """Return the options that hold the value of the preset which `read_preset` made them of."""
+    if given.video.from_preset is None:
+        return set()
+    preset = read_preset(given.video.from_preset)
+    own = vars(given.options or UpscaleOptions()) | vars(given.video) | vars(given.encoding)
+    usual = vars(preset.image) | vars(preset.video) | vars(preset.encoding)
+    return {name for name, value in own.items() if value == usual[name]}
+
+
 @wraps(load_upscaler, assigned=("__name__", "__doc__", "__annotations__"))  # with its own path, it can be pickled
 def load_public(
     model: AnyPath | TorchModel | PipelineModel = "auto", options: UpscaleOptions | None = None, **named: Any
@@ -106,7 +120,7 @@ def load_public(
     """Add the model's scale and the checks to the public `load_upscaler`; the package also loads unused settings."""
     if not isinstance(options, UpscaleOptions):
         return load_upscaler(model, options, **named)
-    changed = list_changed(options)
+    changed = list_changed(options) - MET_ANYWAY
     refuse_unused(changed, find_switched_off(options, VideoOptions()))
     if isinstance(model, str | PathLike):
         options = complete_options(model, None, options)

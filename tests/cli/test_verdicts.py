@@ -109,6 +109,8 @@ def judge(call):
         pass
     except OseDiffError as error:
         refusal = str(error)
+    except ValueError as error:
+        refusal = str(error).partition(" has no effect: ")[2] or repr(error)
     return refusal, [line.removeprefix("note: ") for line in said if "without effect" in line]
 
 
@@ -219,11 +221,14 @@ def test_every_kind_is_tried():
 @pytest.mark.parametrize("settings", SETTINGS, ids=str)
 def test_all_front_ends_agree(models, kind, settings):  # noqa: F811
     verdicts = collect_verdicts(models[kind], settings)
-    expected = dict.fromkeys(verdicts, verdicts["upscale"])
+    expected = dict.fromkeys(verdicts, verdicts["probe"])
+    if (notes := verdicts["probe"][1]) and "prefilter" not in settings:  # the functions that upscale raise instead
+        reason = notes[0].partition("without effect, ")[2]
+        expected |= {name: (f"{reason}; leave it out", []) for name in verdicts.keys() & {"upscale", "frames", "image"}}
     if kind == "seedvr2" and "prefilter" in settings:  # which it refuses only for a video
         expected |= {name: (None, []) for name in verdicts if "image" in name or ".png" in name}
     assert verdicts == expected
-    check_web_ui(models[kind], settings, *verdicts["upscale"])
+    check_web_ui(models[kind], settings, *verdicts["probe"])
 
 
 @pytest.mark.parametrize(

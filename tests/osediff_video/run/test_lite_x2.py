@@ -26,7 +26,7 @@ def model_of(result):
         ({"scale": 3}, "lite-x2"),
         ({"scale": 4}, "lite"),
         ({"video": VideoOptions(size="36x24")}, "lite-x2"),
-        ({"scale": 2, "video": VideoOptions(size="96x64")}, "lite"),
+        ({"options": UpscaleOptions(2), "video": VideoOptions(size="96x64")}, "lite"),
         ({"scale": 2, "video": VideoOptions(temporal="latent")}, "lite"),
         ({"options": UpscaleOptions(2, fast=True)}, "lite"),
         ({"scale": 2, "model": "auto-faithful"}, "lite-x2-faithful"),

@@ -63,7 +63,7 @@ def changed(chain, **options):
 
 @pytest.mark.parametrize("made", [of_video, of_image])
 def test_strength_goes_from_the_restoration_to_the_detail_without_the_tint(chain, made):
-    base = made(load_upscaler("lite-x2", replace(OPTIONS, prefilter=None, deblock=0.7)))
+    base = made(load_upscaler("lite-x2", replace(OPTIONS, prefilter=None, keep_grid=False, deblock=0.7)))
     none, half, full = (made(changed(chain, strength=share, deblock=0.7)) - base for share in (0, 0.5, 1))
     assert np.abs(none).max() <= 1 and np.abs(half - full / 2).max() <= 1.5
     assert full.std() > 10 and np.abs(full.mean((0, 1))).max() < 0.5
@@ -123,5 +123,5 @@ def test_live_video_is_refused(chain, tmp_path):
 
 
 def test_a_model_with_the_restoration_does_not_restore_twice():
-    assert load_upscaler("lite-x2", OPTIONS).identity == load_upscaler("lite-x2").identity
+    assert load_upscaler("lite-x2", replace(OPTIONS, keep_grid=False)).identity == load_upscaler("lite-x2").identity
     assert "--prefilter" in chosen_model(None, OPTIONS, model="lite-x2").ignored[0]
