@@ -145,6 +145,7 @@ def test_the_manuals_example_reads_and_writes_with_torchcodec(tmp_path, monkeypa
     exec(next(code for code in blocks(read(DOCS / "python.md"), "python") if "torchcodec" in code), {})
     source, result = (decoders.VideoDecoder(name)[:] for name in ("samples/clip.mp4", "tensors_x2.mp4"))
     assert result.shape == (5, 3, 64, 96)
+    assert decode("tensors_x2.mp4")[0].colorspace == 6  # BT.601, with which it was converted
     assert (torch.nn.functional.avg_pool2d(result.float(), 2) - source).abs().mean() < 8
 
 

@@ -45,7 +45,10 @@ def control(name: str, help: str) -> Control:
 @documented
 @dataclass(frozen=True)
 class UpscaleOptions(RemembersArguments):
-    """Hold settings for upscaling one image. Raises ValueError for a value out of range."""
+    """Hold settings for upscaling one image. Raises ValueError for a value out of range.
+
+    A `scale` that is not set stands for the model's own, such as 2 for lite-x2.
+    """
 
     for_images: ClassVar[bool] = True
 
