@@ -28,6 +28,7 @@ def show_preview(page: Page, files: list[Path]) -> None:
     page.locator("#file-input").set_input_files(files)
     until(page, f"document.querySelectorAll('#files [data-state=planned]').length == {len(files)}", LONG_MS)
     page.locator("#files .file", has_text=files[0].name).click()
+    page.keyboard.press("Escape")  # so that Restore takes all
     page.get_by_label("Live preview").check()
     page.locator("#wipe").wait_for(timeout=LONG_MS)
     button(page, "Fit").click()
