@@ -23,7 +23,7 @@ from osediff_video.pipeline.analysis import Analysis
 from osediff_video.pipeline.chroma_shift import build_chroma_shift
 from osediff_video.pipeline.damage_tracker import create_tracker
 from osediff_video.pipeline.fading import create_fading_tracker
-from osediff_video.pipeline.light import LightTracker
+from osediff_video.pipeline.light import create_light_tracker
 from osediff_video.pipeline.pipeline import Pipeline
 from osediff_video.pipeline.prompts import prepare_prompts
 from osediff_video.planning.method import resolve_temporal
@@ -176,7 +176,7 @@ def build_pipeline(plan: VideoPlan, model: Upscaler, job: Job | None = None) -> 
     scenes.marks_cuts |= overrides.needs_cuts
     stages = list_stages(plan, overrides, prepare_prompts(plan, model, scenes, job))
     fading = create_fading_tracker(plan, overrides, job)
-    light = LightTracker(plan, overrides) if overrides.measures_light else None
+    light = create_light_tracker(plan, overrides)
     analysis = Analysis(plan, scenes, create_tracker(plan, model, scenes, job), fading=fading, light=light)
     return Pipeline(plan, analysis, stages, model, find_pace(stages))
 

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from cli.web_ui.folders import Folders, is_present
+from cli.web_ui.form import control_name, offered_options, unset_value
 from cli.web_ui.request import Request
 from cli.web_ui.work import build_item, create_restorer
 from osediff_video import MADE_EARLIER, RestoreItem, Restorer, Task, find_sources
@@ -52,11 +53,15 @@ class EarlierResults:
         return named, item if item.target == Path(request.target) else self.check(named)
 
     def recall_corrections(self, request: Request, item: RestoreItem) -> dict[str, Any]:
-        """Return the options that the result of a checked item has from suggestions, and that a request leaves open."""
+        """Return the corrections of a checked item's result that a request leaves open, as values of controls."""
         assert item.target is not None
         restorer = self.open_restorer(request)
         completed = restorer.records.add_corrections(Task(item.source, item.target, request.is_image))
-        return {name: value for name, value in completed.chosen.items() if name not in restorer.asked.chosen}
+        return {
+            control_name(name): unset_value(offered_options()[name]) if value is None else value
+            for name, value in completed.chosen.items()
+            if name not in restorer.asked.chosen
+        }
 
     def _list_candidates(self, request: Request) -> Iterator[Request]:
         """Yield the request as it was in other places. Only the personal web UI looks there."""

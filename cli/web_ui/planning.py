@@ -2,6 +2,7 @@
 
 import shutil
 from dataclasses import dataclass, replace
+from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
@@ -9,6 +10,7 @@ from cli.web_ui.actions import (
     Actions,
     Looked,
     arguments_checked,
+    seconds,
     split_name,
 )
 from cli.web_ui.controls import Resolved, controls_from
@@ -20,6 +22,7 @@ from cli.web_ui.facts import shortened
 from cli.web_ui.findings import describe_item, describe_sequence, list_controls, name_earlier, warn_of_unused_size
 from cli.web_ui.folders import Folders
 from cli.web_ui.form import control_name, form
+from cli.web_ui.light import describe_light, find_light
 from cli.web_ui.naming import Names
 from cli.web_ui.request import Request
 from cli.web_ui.work import build_item, create_restorer
@@ -39,6 +42,8 @@ from osediff_video.files.target import shorten_name
 
 SHOWN_OTHERWISE = ("model", "size", "crf", "preset", "container")
 """Controls that keep the user's Auto, and show beside it what that stands for."""
+
+ROTATION = control_name("rotate")
 
 OpenFile = dict[str, Any]
 """As the browser sends it: `source`, and the user's values as `controls`. `failed` says that its findings have.
@@ -95,12 +100,16 @@ class Planner:
             hint = {"text": "These images look like the frames of a video.", "action": "Open as photographs"}
             finished = self.actions.find_finished(looked, controls_from(file["controls"]))
             facts["is_finished"] = bool(finished)
+            facts["light"] = self._find_light(looked, file)
             place = self.locate(finished or looked.task.target, looked.request.output)
             return facts | describe_sequence(looked) | resolved.describe() | {"hints": [hint], "place": place}
         looked, item, settled = self._look_at(file)
         # the plan passes over what is at the target, but a command must not
         command = [word for word in item.command if word not in ("--overwrite", "--restart")]
         facts = self.actions.describe(looked, item.preset or "chosen", command)
+        facts["light"] = self._find_light(looked, file)
+        if looked.task.is_image:
+            resolved.values["crop"] = looked.task.video.crop or ""
         resolved.add_earlier(settled.inherited)
         resolved.add_automatic({name: one for name, one in list_controls(item).items() if name not in SHOWN_OTHERWISE})
         facts["place"] = self.locate(looked.task.target, settled.request.output)
@@ -169,11 +178,17 @@ class Planner:
 
         item: as found. Raises OseDiffError.
         """
+        allowed = {*file.get("inherits", form())} - file["controls"].keys()
+        if item.kind == "photo" and request.crop and "crop" not in file["controls"]:  # a preset's is for videos
+            file = file | {"controls": file["controls"] | {"crop": ""}}
+            request = self.build_request(file)
         request = self._name_result(request, file, item, results)
         with arguments_checked():
             job, checked = results.follow(request)
-            corrections = {control_name(name): one for name, one in results.recall_corrections(job, checked).items()}
-            allowed = {*file.get("inherits", form())} - file["controls"].keys()
+            corrections = results.recall_corrections(job, checked)
+            if ROTATION in corrections.keys() - allowed:  # it was removed, and the crop has to turn back
+                upright = replace(job, options={**job.options, "rotate": "none"}, chosen=[*job.chosen, "rotate"])
+                corrections = results.recall_corrections(upright, checked) | {ROTATION: corrections[ROTATION]}
             inherited = {name: value for name, value in corrections.items() if name in allowed}
             if corrections:
                 completed = self.build_request(file | {"controls": file["controls"] | inherited})
@@ -188,8 +203,12 @@ class Planner:
         folder = output or self.folders.output
         return str(target.relative_to(folder) if target.is_relative_to(folder) else target)
 
-    def _estimate(self, request: Request, seconds: float, size: int) -> dict[str, Any]:
-        return {"key": request.key, **self.estimates.choose(request, Cost(seconds, size))._asdict()}
+    def _find_light(self, looked: Looked, file: OpenFile) -> dict[str, Any]:
+        start_s = Fraction(seconds(float(file["controls"].get("start") or 0)) or 0)
+        return describe_light(find_light(looked.task, looked.plan, start_s))
+
+    def _estimate(self, request: Request, time_s: float, size: int) -> dict[str, Any]:
+        return {"key": request.key, **self.estimates.choose(request, Cost(time_s, size))._asdict()}
 
     def _find(self, request: Request) -> RestoreItem:
         source = Path(request.source)

@@ -173,9 +173,7 @@ def list_view_routes(actions: Actions, views: Views, planner: Planner) -> list[B
         return views.convert_source(actions.folders.readable(body["source"]), controls_from(body["controls"]))
 
     def still(body: Body) -> Body:
-        controls = controls_from(body["controls"])
-        video = planner.look(body).task.video
-        return views.still(actions.folders.readable(body["source"]), body["at"], video, controls.folder)
+        return views.still(planner.look(body), body["at"], controls_from(body["controls"]).folder)
 
     return [
         post("preview", preview),

@@ -24,8 +24,10 @@ from cli.web_ui.estimates import Cost, Estimates
 from cli.web_ui.facts import estimate_of
 from cli.web_ui.folders import Folders
 from cli.web_ui.geometry import kept_part
+from cli.web_ui.light import describe_light, find_light
 from cli.web_ui.queue import Queue, StoppedError
 from osediff_video import (
+    MediaError,
     OseDiffError,
     Progress,
     VideoOptions,
@@ -35,13 +37,11 @@ from osediff_video import (
     preview,
     preview_frame,
     read_frame,
-    still,
 )
-from osediff_video.images.framing import rotate_image
-from osediff_video.images.image_file import read_image, write_image
 from osediff_video.job.result_store import find_record
 from osediff_video.options.model_labels import label_model
-from osediff_video.types.geometry import ROTATIONS, UPRIGHT, Orientation
+from osediff_video.types.geometry import UPRIGHT, Orientation
+from osediff_video.workflow.preview.still import still_as_planned
 
 MOST_VIEWS = 12
 LONGEST_PREVIEW_S = 10.0
@@ -138,10 +138,15 @@ class Views:
         shown: dict[str, Any] = {"begins": at_s, "model": looked.model.name}
         shown["model_label"] = label_model(looked.model.name)
         with self.new_view("frame") as folder:
-            model = load_upscaler(str(task.model), task.options, any_factor=bool(task.video.effective_size))
+            time_s = Fraction(seconds(at_s) or 0)
+            numbers = find_light(task, plan, time_s)
+            shown["light"] = describe_light(numbers)
+            model = load_upscaler(
+                str(task.model), replace(task.options, **numbers), any_factor=bool(task.video.effective_size)
+            )
             if isinstance(plan, VideoPlan):
                 paths = folder / "before.png", folder / "after.png"
-                for path, image in zip(paths, preview_frame(plan, model, Fraction(seconds(at_s) or 0)), strict=True):
+                for path, image in zip(paths, preview_frame(plan, model, time_s), strict=True):
                     Image.fromarray(image).save(path, compress_level=0)  # compressing would add most of a second
                 shown["size"] = [round(plan.width * plan.encoder.sample_aspect_ratio), plan.height]
             else:
@@ -175,18 +180,16 @@ class Views:
         if running := self.previews.get(client):
             running.stopped = True
 
-    def still(self, source: Path, at_s: float, video: VideoOptions | None = None, output: str = "") -> dict[str, Any]:
+    def still(self, looked: Looked, at_s: float, output: str = "") -> dict[str, Any]:
         """Combine the frames around a moment into an image in the output folder. Raises OseDiffError."""
+        source = looked.task.source
+        if not isinstance(looked.plan, VideoPlan):
+            raise MediaError(f"{source.name}: is an image, not a video")
         target = self.folders.choose_output(output).unused(f"{source.stem}_at_{seconds(at_s)}s", ".png")
-        video = video or VideoOptions()
-        turn = ROTATIONS[video.rotate]
         with self.new_view() as folder:
-            made = still(source, target, at_s=at_s, aspect=None if turn.transpose else video.aspect)
-            if video.rotate:
-                write_image(target, rotate_image(read_image(target), turn), overwrite=True)
+            made = still_as_planned(looked.plan, looked.task.options, target, at_s)
             view = address(Path(shutil.copyfile(target, folder / "still.png")))
-        size = f"{made.height}x{made.width}" if turn.transpose else f"{made.width}x{made.height}"
-        summary = f"{size}, merged from {made.frames} frames, saved in the output folder"
+        summary = f"{made.width}x{made.height}, merged from {made.frames} frames, saved in the output folder"
         return {
             "name": target.name,
             "summary": summary,

@@ -12,7 +12,6 @@ from contextlib import closing
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from itertools import islice
-from pathlib import Path
 
 import numpy as np
 
@@ -23,14 +22,12 @@ from osediff_video.color.curves import Curves
 from osediff_video.color.fading import Tones, sample_tones
 from osediff_video.color.following import REACH, SAMPLES_PER_S, Light, Series, follow_light, measure_light
 from osediff_video.files.suffixes import PIPE
-from osediff_video.options.video import VideoOptions
 from osediff_video.pipeline.fading import count_opening_frames
 from osediff_video.planning.plan import VideoPlan, get_detected
 from osediff_video.prefetch import prefetch
 from osediff_video.shots.cuts import SETTLED
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.shots.scenes import Scenes
-from osediff_video.sources.detected import Detected
 from osediff_video.sources.open import open_source
 from osediff_video.types import Frame, VideoInfo
 
@@ -129,8 +126,9 @@ class LightTrack:
         return Correction(brightness, warmth, tint)
 
 
-def read_around(path: Path, options: VideoOptions, detected: Detected | None, time_s: Fraction) -> Generator[Frame]:
+def read_around(plan: VideoPlan, time_s: Fraction) -> Generator[Frame]:
     """Yield the frames that decide the corrections from a time on, with their scene changes, whatever the trim."""
+    options = plan.options
     end_s = options.end_s and options.end_s + 2 * REACH_S
     # a size lets an image sequence have frames of other sizes outside the trim
     lenient = replace(options, end_s=end_s, shots=None, strict=False, allow_damaged=True, size=options.size or "720p")
@@ -140,7 +138,7 @@ def read_around(path: Path, options: VideoOptions, detected: Detected | None, ti
         while True:
             is_whole = start_s <= margin_s
             part = replace(lenient, start_s=None if is_whole else start_s - margin_s)
-            source, _ = open_source(path, part, detected=detected)
+            source, _ = open_source(plan.path, part, detected=get_detected(plan))
             frames = Scenes(part).with_cuts(source.frames(), source.info)
             settled = None if is_whole else next(islice(frames, SETTLED, None), None)
             if is_whole or (settled and source.info.since_start(settled.pts) <= start_s):
@@ -148,16 +146,6 @@ def read_around(path: Path, options: VideoOptions, detected: Detected | None, ti
             margin_s *= 4  # few frames, as in a screen recording: detection has not settled
         yield from filter(None, [settled])
         yield from frames
-
-
-def measure_moment(
-    path: Path, options: VideoOptions, detected: Detected | None, time_s: Fraction, curves: Curves
-) -> Correction:
-    """Return what `auto` chooses in a job for the frame that begins at a time. Raises MediaError."""
-    track = LightTrack(open_source(path, replace(options, start_s=None, end_s=None), detected=detected)[0].info)
-    with closing(read_around(path, options, detected, time_s)) as frames:
-        track.read_for(time_s, frames)
-    return track.get_correction(time_s, curves)
 
 
 @dataclass(frozen=True)
@@ -179,7 +167,7 @@ class LightTracker:
         track = LightTrack(plan.info)
         if (frame := next(frames, None)) is None:
             return
-        around = read_around(plan.path, plan.options, get_detected(plan), plan.info.since_start(frame.pts))
+        around = read_around(plan, plan.info.since_start(frame.pts))
         with closing(prefetch(around, MOST_DECODED)) as ahead:
             while frame:
                 track.read_for(plan.info.since_start(frame.pts), ahead)
@@ -206,3 +194,8 @@ class LightTracker:
 def mark_frame(frame: Frame, track: LightTrack, lag: float = 0) -> Frame:
     curves = frame.side.get(Curves, Curves())
     return frame.with_side(track.get_correction(track.info.since_start(frame.pts), curves, lag))
+
+
+def create_light_tracker(plan: VideoPlan, scenes: SceneOverrides) -> LightTracker | None:
+    """Return the tracker if any scene has an automatic brightness or white balance."""
+    return LightTracker(plan, scenes) if scenes.measures_light else None

@@ -72,7 +72,10 @@ def plan_without_audio_trials(source: Path, container_format: str, recording: Re
 
 
 def with_window(stream: StreamPlan, info: VideoInfo) -> StreamPlan:
-    """Return the plan of a stream of image subtitles that have to follow a crop."""
+    """Return the plan of a stream after a crop: image subtitles follow it, and other pictures would undo it."""
+    is_picture = stream.kind in ("cover", "video") and stream.action in ("copy", "attach")
+    if is_picture and info.window and not info.window.of_bars:
+        return replace(stream, action="drop", to="", reason="it may show what the crop removes", remedy="")
     if info.window is None or stream.action not in ("copy", "extract") or stream.codec not in MOVERS:
         return stream
     if stream.action == "extract":

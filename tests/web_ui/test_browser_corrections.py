@@ -1,11 +1,15 @@
 """The live preview, the crop tool and the comparison follow a rotation and the corrections of the light."""
 
 import io
+from fractions import Fraction
+from urllib.parse import urljoin
 
 import numpy as np
 import pytest
 from PIL import Image
 
+from osediff_video import read_frame
+from tests.osediff_video.stages.test_following_light import RATE, SIZE, WALK
 from tests.support.browser import (
     LONG_MS,
     button,
@@ -123,3 +127,66 @@ def test_corrections_of_colour_are_not_remembered(page, served):
     with page.expect_request("**/api/remember") as sent:
         control(page, "Restore colour").fill("1")
     assert sent.value.post_data_json["settings"] == {"model": "none"}
+
+
+def read_number(page, label):
+    return float(control(page, label).locator("..").locator("output").inner_text())
+
+
+def test_a_late_frame_preview_and_still_agree_with_the_finished_file(page, films):
+    times = [12800 // RATE * number for number in range(len(WALK))]
+    write_video(films / "walk.mp4", times, images=WALK, size=SIZE, rate=Fraction(RATE))
+    control(page, "Model").select_option("none")
+    open_source(page, "walk.mp4", "x1")
+    control(page, "Live preview").check()
+    type_custom(page, "Crop", "48x32+8+8")
+    control(page, "Custom crop").press("Tab")
+    button(page, "Auto brightness").click()
+    button(page, "Auto white balance").click()
+    command_has(page, "--white-balance auto")
+    read_pane(page, "after")
+    early = read_number(page, "Brightness")
+    assert early > 1 and read_number(page, "White balance") < -1 and abs(read_number(page, "Tint")) < 0.2
+
+    control(page, "From").fill("11.5")  # halfway into the daylight
+    control(page, "From").press("Tab")
+    frame = read_pane(page, "after")
+    assert 0.1 < read_number(page, "Brightness") < early - 0.3
+    page.get_by_text("Multi-frame still").click()
+    with page.expect_response("**/api/still", timeout=LONG_MS) as answer:
+        button(page, "Make still").click()
+    (made,) = films.rglob(answer.value.json()["name"])
+    still = read_frame(made)
+    assert still.shape == (128, 192, 3)
+    with page.expect_response("**/api/preview", timeout=LONG_MS) as answer:
+        page.locator("#preview").click()
+    clip = films / "shown.mp4"
+    clip.write_bytes(page.request.get(urljoin(page.url, answer.value.json()["after"])).body())
+
+    start(page, "walked")
+    button(page, "Compare walked.mp4").wait_for(timeout=LONG_MS)
+    (result,) = films.rglob("walked.mp4")
+    expected = read_frame(result, 11.5).mean((0, 1))
+    for shown in (frame, still, read_frame(clip)):
+        assert shown.mean((0, 1)) == pytest.approx(expected, abs=2.5)
+
+
+def test_a_redo_keeps_the_rotation_and_the_crop_of_a_photograph(page, films):
+    Image.fromarray(sample_image(0, 48, 64)).save(films / "print.png")
+    control(page, "Model").select_option("none")
+    open_source(page, "print.png", "x1")
+    control(page, "Rotate").select_option("90")
+    type_custom(page, "Crop", "16x32+24+4")
+    control(page, "Custom crop").press("Tab")
+    command_has(page, "--crop 16x32+24+4")
+    start(page)
+    button(page, "Compare print.png").wait_for(timeout=LONG_MS)
+
+    page.evaluate("sessionStorage.clear()")
+    reload(page)
+    open_source(page, "print.png", "x2")
+    command_has(page, "--crop 16x32+24+4")
+    assert "--rotate 90" in page.locator("#command").input_value()
+    page.locator("#hints li", has_text="Rotate comes from the earlier result").get_by_role("button").click()
+    command_has(page, "--crop 32x16+4+8")
+    assert "--rotate" not in page.locator("#command").input_value()

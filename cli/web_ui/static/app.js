@@ -47,7 +47,8 @@ function render() {
   workspace.save(file);
   const stale = Boolean(file?.preview) && file.preview.key !== keyOf(file, file.preview.compared);
   const valid = plan && !plan.refused;
-  settings.show(getSettings(file), plan ?? general, planning);
+  const seen = valid && live.hasMarks(markFrame(file)) && live.getFrame().light;  // Auto follows the light of a video
+  settings.show(getSettings(file), seen ? { ...plan, light: seen } : plan ?? general, planning);
   models.showChosen(Boolean(valid) && !busy, planning ? undefined : plan?.model);
   $('analyzing').hidden = !file || Boolean(plan);
   Object.assign($('crop-draw'), { disabled: !plan?.frame, ariaPressed: drawing });

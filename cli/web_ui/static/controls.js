@@ -43,7 +43,8 @@ const KINDS = {
     let isOutdated = false;
     function show() {
       if (isAuto) input.value = found ?? neutral ?? min;
-      output.value = isAuto && (found === undefined || isOutdated) ? '–' : Number(input.value).toFixed(decimals);
+      if (!isAuto) output.value = Number(input.value).toFixed(decimals);
+      else output.value = found === undefined || isOutdated ? '–' : Number(found).toFixed(decimals && 2);  // finer than the steps
       input.ariaValueText = isAuto ? `Auto, ${found ?? 'not estimated'}` : output.value;
       toggle.ariaPressed = isAuto;
     }

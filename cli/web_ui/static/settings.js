@@ -92,7 +92,7 @@ export function forget() {
   resolved = { values: {}, origins: {} };
 }
 
-/** answer: the server's, with `values` and `origins`; `followed` names the hints that the file's result has. */
+/** answer: the server's, with `values` and `origins`; `followed` names the corrections that the file's result has. */
 export function setResolved({ values, origins, followed = [] }) {
   resolved = { values: { ...values }, origins };
   for (const name of followed) delete untouched[name];  // only a value of the user undoes them
@@ -120,14 +120,14 @@ function nameAutomatic(name, value, label, choice) {
 
 /**
  * values: the user's, for the current file.
- * plan: what the server says of that file and those settings, {is_image, restoration, crf, disabled, refused}, or null.
+ * plan: what the server says of that file and those settings, {is_image, restoration, light, crf, disabled, refused}, or null.
  * isOutdated: the settings have changed since.
  */
 export function show(values, plan, isOutdated = false) {
   given = values;
   showValues(plan);
   const reasons = { ...!plan?.refused && plan?.disabled };  // after a refusal, any control may be the one to correct
-  const found = { ...plan?.restoration, crf: plan?.crf ?? undefined };
+  const found = { ...plan?.restoration, ...plan?.light, crf: plan?.crf ?? undefined };
   for (const control of Object.values(controls)) {
     control.row.hidden = control.media === (plan?.is_image ? 'video' : 'image');
     control.showAutomatic?.(found[control.name], isOutdated || Boolean(plan?.refused));

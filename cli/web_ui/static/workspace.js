@@ -5,7 +5,8 @@ import * as settings from './settings.js';
 import { load, loadList, store, storeList } from './storage.js';
 
 const CORRECTIONS = [
-  'aspect', 'rotate', 'brightness', 'white_balance', 'saturation', 'restore_color', 'force_color', 'chroma_shift', 'input_matrix', 'input_range',
+  'aspect', 'rotate', 'brightness', 'white_balance', 'tint', 'saturation', 'restore_color', 'force_color', 'chroma_shift',
+  'input_matrix', 'input_range',
 ];
 const OF_ONE_SOURCE = ['crop', ...CORRECTIONS.map((name) => `options.${name}`)];  // they would spoil the files of another day
 const ROTATION = 'options.rotate';
@@ -83,7 +84,7 @@ function setBase(file, values) {
 
 /** Return the user's values for a file. The server adds those of the preset and the automatic ones. A shared crop is for the videos. */
 export function getSettings(file) {
-  const values = { ...getBase(file), ...file?.kind === 'photo' && { crop: '' }, ...file?.exceptions };
+  const values = { ...pick(getBase(file), (name) => name !== 'crop' || file?.kind !== 'photo'), ...file?.exceptions };
   if (file?.cropSetAt && file.exceptions?.crop) values.crop = crop.turn(values.crop, file.cropSetAt, getRotation(file));
   return values;
 }

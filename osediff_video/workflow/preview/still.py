@@ -1,11 +1,11 @@
 """Make one image of a moment of a video, from as many frames around it as help."""
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
-from typing import cast
+from typing import NamedTuple, cast
 
 import numpy as np
 
@@ -28,13 +28,14 @@ from osediff_video.job.ending import place_image
 from osediff_video.options.parsing import parse_crop, to_fraction
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.output_format import square_size
+from osediff_video.planning.plan import VideoPlan
 from osediff_video.planning.resolve import resolve_job
 from osediff_video.sources.animation import is_single_image
-from osediff_video.sources.aspect import with_aspect
 from osediff_video.sources.open import open_source
 from osediff_video.sources.sampling import find_sampling
 from osediff_video.stages.deinterlace import Deinterlace
 from osediff_video.types import Frame, VideoInfo
+from osediff_video.workflow.preview.moment import Corrector, find_corrector
 from osediff_video.workflow.preview.multi_frame import fuse_burst
 
 EACH_WAY = 7
@@ -57,6 +58,15 @@ class Still:
     height: int
     frames: int
     time_s: float
+
+
+class Burst(NamedTuple):
+    """Hold the frames around a moment, the number and the time of its own, and the facts of the video."""
+
+    frames: list[ImageArray]
+    at: int
+    time_s: float
+    info: VideoInfo
 
 
 @check_arguments
@@ -93,17 +103,40 @@ def still(
     if output.is_dir():
         output /= f"{origin.stem}_{float(at_s):g}s.png"
     check_range("scale", scale, 1, MAX_SCALE)
-    part = None if crop is None else parse_crop(crop)
-    aspect = VideoOptions(aspect=aspect).aspect
+    if crop is not None:
+        parse_crop(crop)
+    reading = VideoOptions(aspect=aspect)
     check_image_target(origin, output, overwrite)
     if is_single_image(origin):
         raise MediaError(f"{origin}: is an image, not a video; use osediff-video image")
-    frames, at, time_s, info = around(origin, to_fraction(at_s))
+    burst = around(origin, to_fraction(at_s), reading)
+    guards = find_guards(origin, output) if is_beside else ()
+    return write_still(burst, output, crop, scale, model, overwrite, guards, report)
+
+
+def still_as_planned(plan: VideoPlan, options: UpscaleOptions, target: Path, at_s: float) -> Still:
+    """Write a still with the rotation, the crop and the corrections of a job. Raises OseDiffError."""
+    reading = replace(plan.options, end_s=None, keep_rotation=False, strict=False)
+    burst = around(plan.path, to_fraction(at_s), reading, lambda time_s: find_corrector(plan, options, time_s))
+    return write_still(burst, target)
+
+
+def write_still(
+    burst: Burst,
+    output: Path,
+    crop: str | None = None,
+    scale: float = 4.0,
+    model: AnyPath | Upscaler | None = None,
+    overwrite: bool = False,
+    guards: Sequence[Path] = (),
+    report: Callable[[str], None] = lambda _: None,
+) -> Still:
+    frames, at, time_s, info = burst
     height, width = frames[at].shape[:2]
-    left, top, wide, high = part or (0, 0, width, height)
+    left, top, wide, high = (0, 0, width, height) if crop is None else parse_crop(crop)
     if left + wide > width or top + high > height:
-        raise MediaError(f"{origin}: is {width}x{height}; the crop {crop} reaches beyond it")
-    size = square_size(high, wide, with_aspect(info, aspect).sample_aspect_ratio, scale)
+        raise MediaError(f"{info.path}: is {width}x{height}; the crop {crop} reaches beyond it")
+    size = square_size(high, wide, info.sample_aspect_ratio, scale)
     if size[0] * size[1] > MOST_PX:
         raise MediaError(
             f"{size[1]}x{size[0]} is more than {MOST_PX // 10**6} megapixels: choose a part by --crop, or a lower scale"
@@ -128,7 +161,7 @@ def still(
     first, begin = (min(round(edge * factor), all_ - own) for edge, factor, all_, own in edges)
     image = cut(keep_grey(seen[at], image), first, begin, first + size[0], begin + size[1])
     file, lost = replace(wrap_frame(image, None, info.color, find_sampling(info)), record=record).fitted(output.suffix)
-    kept = place_image(output, file, overwrite, find_guards(origin, output) if is_beside else ())
+    kept = place_image(output, file, overwrite, guards)
     for note in filter(None, dict.fromkeys((describe_colors(info.color, output.suffix), *lost, *kept))):
         report(note)
     return Still(output, size[1], size[0], used, time_s)
@@ -148,22 +181,30 @@ def cut(image: ImageArray, top: int, left: int, bottom: int, right: int) -> Imag
     return cast(ImageArray, np.ascontiguousarray(image[top:bottom, left:right]))
 
 
-def around(path: Path, at_s: Fraction) -> tuple[list[ImageArray], int, float, VideoInfo]:
-    """Return the frames around a moment, the number and the time of its own, and the facts of the video.
-
-    Raises MediaError where the video shows nothing then.
-    """
+def around(
+    path: Path,
+    at_s: Fraction,
+    reading: VideoOptions | None = None,
+    corrector_at: Callable[[Fraction], Corrector] | None = None,
+) -> Burst:
+    """Return the frames around a moment. Raises MediaError where the video shows nothing then."""
+    reading = reading or VideoOptions()
     try:
-        frames, times, info = near(path, max(Fraction(0), at_s - 1), at_s)
+        frames, times, info = near(path, replace(reading, start_s=max(Fraction(0), at_s - 1)), at_s)
     except MediaError:  # a raw stream has to be read to say where it ends
-        frames, times, info = near(path, Fraction(0), at_s)
+        frames, times, info = near(path, replace(reading, start_s=None), at_s)
     at = max(0, sum(time_s <= at_s for time_s in times) - 1)
-    return frames, at, float(times[at]), info
+    frames = list(Deinterlace().run(iter(frames)))
+    if corrector_at:
+        frames = list(map(corrector_at(max(Fraction(0), times[at])), frames))
+    background = choose_background([(one.image, one.alpha) for one in frames if one.alpha is not None], info.color)
+    images = [convert_picture(one.image, one.alpha, info.color, background, keeps_color=True) for one in frames]
+    return Burst(images, at, float(times[at]), info)
 
 
-def near(path: Path, start_s: Fraction, at_s: Fraction) -> tuple[list[ImageArray], list[Fraction], VideoInfo]:
-    """Return the frames from `start_s` on that are nearest to a moment, and their times. Raises MediaError."""
-    source, _ = open_source(path, VideoOptions(start_s=start_s))
+def near(path: Path, part: VideoOptions, at_s: Fraction) -> tuple[list[Frame], list[Fraction], VideoInfo]:
+    """Return the frames of a part that are nearest to a moment, and their times. Raises MediaError."""
+    source, _ = open_source(path, part)
     info, frames, times = source.info, list[Frame](), list[Fraction]()
     end_s = Fraction(info.duration_s or 0)
     for frame in source.frames() if at_s <= end_s or not end_s else ():
@@ -177,7 +218,4 @@ def near(path: Path, start_s: Fraction, at_s: Fraction) -> tuple[list[ImageArray
             del frames[0], times[0]
     if at_s > end_s:
         raise MediaError(f"{path}: ends at {float(end_s):.3f} s, and shows nothing at {float(at_s):g} s")
-    frames = list(Deinterlace().run(iter(frames)))
-    background = choose_background([(one.image, one.alpha) for one in frames if one.alpha is not None], info.color)
-    images = [convert_picture(one.image, one.alpha, info.color, background, keeps_color=True) for one in frames]
-    return images, times, info
+    return frames, times, info

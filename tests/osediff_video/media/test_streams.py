@@ -53,6 +53,12 @@ def test_matroska_to_matroska_keeps_everything(rich, tmp_path):
     assert result.verification.ok
 
 
+@pytest.mark.parametrize("name", ["out.mkv", "out.mp4"])
+def test_a_crop_drops_the_cover(rich, tmp_path, name):
+    copy(rich, tmp_path / name, crop="16x16+0+0")
+    assert "cover" not in held(tmp_path / name)[0] and cover() not in (tmp_path / name).read_bytes()
+
+
 def test_to_mp4_and_back(rich, tmp_path):
     there, back = tmp_path / "out.mp4", tmp_path / "back.mkv"
     assert copy(rich, there).verification.ok and copy(there, back).verification.ok
