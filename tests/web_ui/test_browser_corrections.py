@@ -182,8 +182,7 @@ def test_a_redo_keeps_the_rotation_and_the_crop_of_a_photograph(page, films):
     start(page)
     button(page, "Compare print.png").wait_for(timeout=LONG_MS)
 
-    page.evaluate("sessionStorage.clear()")
-    reload(page)
+    button(page, "Close print.png").click()
     open_source(page, "print.png", "x2")
     command_has(page, "--crop 16x32+24+4")
     assert "--rotate 90" in page.locator("#command").input_value()

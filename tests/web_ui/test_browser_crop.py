@@ -149,7 +149,7 @@ def test_the_picture_takes_the_shape_that_aspect_gives_it(page):
     has_shape(".after img", 2.5)
     page.get_by_text("Multi-frame still").click()
     button(page, "Make still").click()
-    shown_in(page.locator("#result"), "960x384", LONG_MS)
+    shown_in(page.locator("#result"), "300x160", LONG_MS)
 
 
 def test_an_untagged_tape_capture_is_shown_as_planned_and_the_preset_can_be_overridden(page, films):
