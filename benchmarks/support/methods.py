@@ -64,7 +64,7 @@ def model(name: str, fast: bool = False) -> Method:
 
 def upscaler_of(name: str, fast: bool = False) -> Upscaler:
     """The same, for what needs more of it than its image."""
-    return load_upscaler(name, UpscaleOptions(fast=fast), engine="torch")
+    return load_upscaler(name, UpscaleOptions(4, fast=fast), engine="torch")
 
 
 def with_upscaler(upscaler: Upscaler) -> Method:

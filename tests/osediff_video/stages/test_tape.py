@@ -13,7 +13,9 @@ from benchmarks.support.color_damage import SUBCARRIERS, add_crosstalk, delay_ch
 from osediff_video import Frame, VideoOptions, read_preset, upscale_frames
 from osediff_video.color.chroma_delay import find_chroma_delay
 from osediff_video.options.parsing import parse_chroma_shift, parse_time
+from osediff_video.pipeline.chroma_shift import measure_shift
 from osediff_video.planes.picture import FOR_RGB
+from osediff_video.sources.arrays import ArraySource
 from osediff_video.stages.tape.chroma_shift import ChromaShift
 from osediff_video.stages.tape.dedot import Dedot
 from osediff_video.types.planes import FULL, LEFT, Planes
@@ -110,6 +112,8 @@ def test_auto_reports_its_shift_and_says_when_it_cannot_measure(tmp_path):
     plain = ["--model", "none", "--scale", "1", "--codec", "ffv1", "--chroma-shift", "auto"]
     assert "using --chroma-shift -3." in call(["upscale", str(source), "-o", str(tmp_path / "out.mkv"), *plain])
     assert np.abs(read_yuv(tmp_path / "out.mkv") - delay_chroma(YUV, 0, 0)).mean() < 0.4
+    with pytest.raises(ValueError, match="chroma_shift has no effect"):
+        upscale_frames([PHOTO], model="none", video=VideoOptions(chroma_shift="auto"))
     notes = []
-    list(upscale_frames([PHOTO], model="none", video=VideoOptions(chroma_shift="auto"), report=notes.append))
+    measure_shift(ArraySource([PHOTO]), notes.append)  # which comes once, as a pipe does
     assert any("cannot sample" in note for note in notes)
