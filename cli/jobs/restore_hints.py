@@ -22,6 +22,7 @@ class Hint(NamedTuple):
     reason: str
     output: str
     root: Path
+    given: tuple[str, ...]  # with the corrections that each file has of its own
 
 
 def format_hints(items: Sequence["RestoreItem"]) -> Iterator[str]:
@@ -29,7 +30,8 @@ def format_hints(items: Sequence["RestoreItem"]) -> Iterator[str]:
     groups: dict[Hint, list[RestoreItem]] = {}
     for item in items:
         for option, reason in item.suggestions:
-            groups.setdefault(Hint(option, reason, item.redo[redo.OUTPUT], find_root(item)), []).append(item)
+            hint = Hint(option, reason, item.redo[redo.OUTPUT], find_root(item), tuple(redo.list_options(item.redo)))
+            groups.setdefault(hint, []).append(item)
     reason = ""
     for hint in sorted(groups):
         if hint.reason != reason:

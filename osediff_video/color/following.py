@@ -24,8 +24,8 @@ REACH = 28
 FLASH = 2
 LASTING = 6
 
-WANDER = 0.35
-"""In stops. Smaller changes come from the content, and following them would show as pumping."""
+WANDER = (0.35, 0.35, 0.08)
+"""Stops of brightness, warmth and tint. Smaller changes come from the content, and following them would show as pumping."""
 
 BLACK = 0.03
 FADED = 0.12

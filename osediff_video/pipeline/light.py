@@ -155,8 +155,11 @@ class LightTracker:
 
     def mark_frames(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         is_file = self.plan.info.path != PIPE and self.plan.info.container != "arrays"
+        is_due = False
         for frame in self.follow_file(frames) if is_file else self.follow_stream(frames):
-            if frame.index == 0:
+            is_due |= frame.index == 0
+            if is_due and not sample_tones(frame.image, frame.alpha).is_flat:  # a video may begin in black
+                is_due = False
                 upscaler = self.scenes.get_scene(frame).upscaler
                 for line in describe_measured(upscaler.options, frame.side[Correction], " at the start"):
                     upscaler.report(line)

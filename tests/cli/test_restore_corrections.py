@@ -15,6 +15,7 @@ from osediff_video import read_frame, restore
 from osediff_video.job.result_store import store_in_output
 from osediff_video.workflow.restore.records import read_records
 from tests.cli.test_restore import invoke, write_clip
+from tests.cli.test_restore_again import FADED
 from tests.osediff_video.stages.test_corrections import draw_scene
 
 pytestmark = pytest.mark.integration
@@ -66,6 +67,15 @@ def test_a_photograph_keeps_its_own_crop_beside_videos_and_a_video_its_rotation_
     assert read_frame("out/a.png").shape == (128, 80, 3)
     (video,) = (one.restored for one in read_records(Path("out")) if one.restored.target == "b.mkv")
     assert video.corrections == {"crop": "16x16+0+0", "rotate": "90"}
+
+
+def test_a_suggested_command_gives_no_file_the_corrections_of_another(family, monkeypatch):
+    monkeypatch.setattr("osediff_video.workflow.restore.earlier.suggest_look_options", lambda _: [FADED])
+    write_scene(family / "b.png")
+    invoke("restore", write_scene(family / "a.png"), *PLAIN[2:], "--rotate", 90)
+    said = invoke(*PLAIN, "--scale", 2, "--overwrite", "--dry-run").stdout
+    commands = re.findall("osediff-video restore (.*)", said)
+    assert sorted(("b.png" in one, "--rotate" in one) for one in commands) == [(False, True), (True, False)]
 
 
 def test_the_report_turns_the_result_with_its_crop(family, monkeypatch):

@@ -11,7 +11,7 @@ from osediff_video.workflow.restore.settings import DEFAULT_MODEL, SPECS
 
 SOFTER_PHOTO = "0.6"
 SOFTER_VIDEO = "0.4"  # well below the least that auto chooses
-TURNS = {90: "to turn it clockwise", 270: "to turn it anticlockwise", 180: "if it is upside down"}
+TURNS = {90: "if its top points left", 270: "if its top points right", 180: "if it is upside down"}
 
 
 class Remedy(NamedTuple):

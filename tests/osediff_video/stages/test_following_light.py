@@ -82,7 +82,7 @@ def test_a_walk_into_daylight_is_even(tmp_path):
     source, result = run(tmp_path, WALK)
     levels = result.mean((1, 2, 3))
     assert np.abs(result[-8 * RATE :] - source[-8 * RATE :]).mean() < 3
-    assert levels == pytest.approx(list(map(correct, source)), rel=2 ** (WANDER / 2 / GAMMA) - 1 + 0.01)
+    assert levels == pytest.approx(list(map(correct, source)), rel=2 ** (WANDER[0] / 2 / GAMMA) - 1 + 0.01)
     assert np.abs(np.diff(levels)).max() < 3
     assert result.mean((1, 2)) / levels[:, None] == pytest.approx(1, abs=0.06)
 
