@@ -61,8 +61,11 @@ def follow_light(lights: Series, at: int) -> Series:
     present = np.array([np.interp(at, lit, channel) for channel in lasting.T])
     differences = lasting - present
     weights = np.exp(-np.square(differences / WANDER) / 2)
-    pull: Series = (weights * differences).sum(axis=0) / (weights.sum(axis=0) + 1)
-    return present + pull
+    pull = (weights * differences).sum(axis=0) / (weights.sum(axis=0) + 1)
+    # while the light changes, that pull would make steps of a slope
+    change = np.abs(differences[np.abs(lit - at) <= LASTING]).max(axis=0, initial=0)
+    calmed: Series = present + pull * np.exp(-np.square(change / WANDER) / 2)
+    return calmed
 
 
 def find_fade_ins(contrast: Series) -> NDArray[np.bool_]:

@@ -17,8 +17,7 @@ from osediff_video import (
     upscale_frames,
     upscale_image,
 )
-from osediff_video.color.correction import GAMMA
-from osediff_video.color.following import WANDER, follow_light
+from osediff_video.color.following import follow_light
 from osediff_video.sources.open import open_source
 from tests.osediff_video.stages.test_corrections import draw_scene, light
 from tests.support.media_files import write_video
@@ -82,7 +81,7 @@ def test_a_walk_into_daylight_is_even(tmp_path):
     source, result = run(tmp_path, WALK)
     levels = result.mean((1, 2, 3))
     assert np.abs(result[-8 * RATE :] - source[-8 * RATE :]).mean() < 3
-    assert levels == pytest.approx(list(map(correct, source)), rel=2 ** (WANDER[0] / 2 / GAMMA) - 1 + 0.01)
+    assert levels == pytest.approx(list(map(correct, source)), abs=5)
     assert np.abs(np.diff(levels)).max() < 3
     assert result.mean((1, 2)) / levels[:, None] == pytest.approx(1, abs=0.06)
 
@@ -102,7 +101,8 @@ def test_fades_stay_fades(tmp_path, scene, seconds):
 def test_the_correction_changes_exactly_at_a_cut(tmp_path):
     source, result = run(tmp_path, hold(DARK, 2.1) + hold(draw_scene(1, SIZE), 2))
     gains = result.mean((1, 2, 3)) / source.mean((1, 2, 3))
-    assert gains[0] > 1.8 and np.ptp(gains[:17]) < 0.01 and gains[17:] == pytest.approx(1, abs=0.03)
+    assert result[0].mean() == pytest.approx(correct(source[0]), abs=1)
+    assert np.ptp(gains[:17]) < 0.01 and gains[17:] == pytest.approx(1, abs=0.03)
 
 
 @pytest.mark.integration
