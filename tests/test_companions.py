@@ -1,8 +1,10 @@
 """Companions follow their video, ours are replaced with the result, and no other is lost."""
 
+import os
 import shutil
 import sys
 from pathlib import Path
+from unittest.mock import Mock
 
 import av
 import numpy as np
@@ -10,6 +12,7 @@ import pytest
 from PIL import Image
 
 from osediff_video import OutputError, VideoOptions, find_sources, upscale, upscale_image
+from osediff_video.job.companions import finding
 from osediff_video.job.companions.finding import find_companions
 from tests.support.media_files import sample_image, write_video
 from tests.support.recorded_calls import invoke
@@ -65,7 +68,7 @@ def read_subtitles(folder="out"):
             "r.No_Country.srt r.de.forced.srt r.pt-BR.srt r.sami",
         ),
         ("E1.mkv", "E2.mkv Audio/E1.mka Audio/E2.mka Subs/Team/E1.srt Subs/Team/x.srt", "r.Team.srt r.mka"),
-        ("E1.mkv", "RUS_Sound/[A]/E1.mka Sub/A/Signs/E1.ass Sub/E2/E1.ass", "r.A.Signs.ass r.RUS.[A].mka"),
+        ("E1.mkv", "RUS_Sound/[A]/E1.mka Sub/A/Signs/E1.ass Sub/A/E2.ass", "r.A.Signs.ass r.RUS.[A].mka"),
         ("F.mkv", "Audio/German.ac3 Audio/song.mp3 Sound_of_Music/F.srt Subs/Other/en.srt", "r.German.ac3"),
         ("S.E1.mkv", "S.E10.mkv S.mkv S.E1.en.srt S.E10.en.srt S.en.srt", "r.en.srt"),
         ("E1.mkv", "E2.mkv subs/x.srt subs/E1/2_en.srt subs/E2/3.srt subs/E1.de.srt", "r.2.en.srt r.de.srt"),
@@ -78,9 +81,24 @@ def test_what_belongs_to_a_video(source, others, expected):
     assert sorted(find_companions(Path(source), Path("out/r.mp4")).values()) == expected.split()
 
 
+@pytest.mark.parametrize("layout", ["{}.en.srt", "{}_en.srt", "Subs/{}/en.srt", "Subs/A/{}.srt", "Audio/{}.mka"])
+def test_a_folder_is_listed_once_and_an_episode_is_compared_with_no_other(layout, monkeypatch):
+    episodes = [Path(f"Show.S01.E{number:02}.mkv") for number in range(60)]
+    for path in (*episodes, *(Path(layout.format(episode.stem)) for episode in episodes)):
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.touch()
+    for path in (Path(), *Path().rglob("*/")):
+        os.utime(path, (0, 0))
+    monkeypatch.setattr(os, "listdir", listing := Mock(wraps=os.listdir))
+    monkeypatch.setattr(finding, "measure_fit", fitting := Mock(wraps=finding.measure_fit))
+    assert all(len(find_companions(episode, episode)) == 1 for episode in episodes)
+    assert len({call.args for call in listing.call_args_list}) == listing.call_count
+    assert fitting.call_count < 5 * len(episodes)
+
+
 @integration
 @pytest.mark.usefixtures("film")
-def test_ours_are_replaced_or_removed_and_others_move_aside():
+def test_ours_are_replaced_and_others_move_aside():
     for language in ("de", "fr"):
         Path(f"Film.{language}.srt").write_text(SRT.replace("Hello", language))
     make()
@@ -92,6 +110,7 @@ def test_ours_are_replaced_or_removed_and_others_move_aside():
     assert read_subtitles() == {
         "a.srt": SHIFTED,
         "a.fr.srt": SHIFTED.replace("Hello", "fr"),
+        "a (edited).de.srt": SRT.replace("Hello", "de"),
         "a (edited).fr.srt": "corrected",
         "a (edited).it.srt": "downloaded",
         "ab.srt": "of another",
@@ -249,3 +268,10 @@ def test_what_lies_beside_an_image_is_no_source_and_goes_with_it():
     first.save("in/a.gif")
     upscale_image("in/a.gif", model="none", scale=2, overwrite=True)
     assert not list(Path("in").glob("a_x2*.gif"))
+
+
+def test_the_thumbnails_of_jellyfin_are_no_sources():
+    sheet = Path("in/Film.trickplay/320 - 10x10/0.jpg")
+    sheet.parent.mkdir(parents=True)
+    Image.fromarray(sample_image(0)).save(sheet)
+    assert find_sources("in") == []

@@ -22,6 +22,7 @@ from cli.web_ui.work import build_item
 from osediff_video import MADE_EARLIER, OseDiffError, OutputError, RestoreItem, find_sources
 from osediff_video.files.target import shorten_name
 from osediff_video.options.control_wording import name_controls
+from osediff_video.types import Remark
 
 EARLIER = ("ask", "replace", "keep", "skip")
 IN_QUEUE = "is in the queue with other settings; replacing it discards its finished frames"
@@ -158,8 +159,11 @@ class Start:
             return replace(request, is_named=True, keeps_corrections=False)
         request = settled.job
         item = settled.checked
+        if item.state == MADE_EARLIER and str(item.target) in self.finished:
+            self.confirm(request, item)
+            return None
         if item.state == MADE_EARLIER:
-            return None if str(item.target) in self.finished else request
+            return request
         if not item.needs_overwrite:
             self.unread.add(request.source)
             return request
@@ -167,6 +171,13 @@ class Start:
             return None
         self.note_conflict(request, item.summary.removeprefix(f"{item.target}: "))
         return request
+
+    def confirm(self, request: Request, item: RestoreItem) -> None:
+        """Update the companions of a result that has its row in the queue already, and note what is left out."""
+        confirmed = self.results.open_restorer(request).run(item)
+        problems = [note for note in confirmed.notes if note not in item.notes and not isinstance(note, Remark)]
+        problems += [confirmed.summary] if confirmed.state == "failed" else []
+        self.errors += [f"{item.source.name}: {problem}" for problem in problems]
 
     def can_restore(self, request: Request) -> bool:
         """Return whether a source can be read, and note why not."""

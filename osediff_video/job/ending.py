@@ -13,7 +13,8 @@ from osediff_video.files.placing import put_in_place
 from osediff_video.files.suffixes import is_photo, job_folder, split_pattern
 from osediff_video.files.target import IN_USE, TargetExistsError, check_replaceable, list_content, name_edited
 from osediff_video.images.image_file import ImageFile, writing_beside
-from osediff_video.job.companions.placing import Companions, add_missing
+from osediff_video.job.companions.placing import Companions
+from osediff_video.job.companions.repeat import update_companions
 from osediff_video.job.content import describe_result
 from osediff_video.job.folder import discard_unfinished
 from osediff_video.job.record import MANIFEST, read_record
@@ -105,7 +106,7 @@ def place_result(
     is_replacing = overwrite and target.exists() and not target.is_symlink()
     added = make_way(target, record, kept) if is_replacing else []
     check_replaceable(target, overwrite, names, kept_names)
-    added += companions.make_way(kept, is_replacing)
+    added += companions.make_way(record, kept, is_replacing)
     record = companions.add_to(record)
     if complete:
         record = complete(record, part, [*notes, *added])
@@ -160,12 +161,18 @@ def is_finished(
     return verdict == "finished"
 
 
-def confirm_result(record: ResultRecord, order: Order) -> None:
-    """Give a finished result the companions that it lacks, store new dates, and remove what a kill has left."""
+def confirm_result(record: ResultRecord, order: Order) -> tuple[str, ...]:
+    """Update the companions of a finished result, store new dates, and remove what a kill has left.
+
+    Returns all notes on the result. Raises OseDiffError or OSError if a companion cannot be written.
+    """
     sources = [order.source]
     target = split_pattern(order.target)[0]
+    confirmed = record
+    notes: list[str] = []
+    if order.copies_companions:
+        confirmed, notes = update_companions(record, order.source, target, order.options)
     with suppress(OSError, OseDiffError):  # the result counts without, as on a read-only disk
-        confirmed = add_missing(record, order.source, target, order.options) if order.copies_companions else record
         if (stamp := stamp_of(sources)) != record.source.stamp:
             confirmed = replace(confirmed, source=replace(record.source.with_date_of(sources), stamp=stamp))
         if record.result.sha256 and record.result.modified_ns != target.stat().st_mtime_ns:
@@ -175,6 +182,7 @@ def confirm_result(record: ResultRecord, order: Order) -> None:
         elif confirmed != record:
             store_for_user(confirmed, target, target)
     remove_remains(record, target)
+    return (*record.notes, *notes)
 
 
 def remove_remains(record: ResultRecord, target: Path) -> None:

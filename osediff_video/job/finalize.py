@@ -110,7 +110,7 @@ def finish_job(plan: VideoPlan, job: Job, progress: PassProgress, complete: Comp
         check = report_gaps(check, count(segments), plan, gaps)
     notes += copy_date(plan.path, part) if plan.options.keep_date else []
     notes += describe_retries(plan)
-    companions = gather_companions(plan, streams, cut, jumps, part)
+    companions = gather_companions(plan, streams, jumps, part)
     job.check_sources()
     if check is not None and not check.ok:
         return Ending(part, check, notes, faults)
@@ -156,22 +156,20 @@ def describe_revisions(plan: VideoPlan, streams: list[StreamPlan]) -> list[str]:
     return list(map(str, revised))
 
 
-def gather_companions(
-    plan: VideoPlan, streams: list[StreamPlan], cut: Cut, jumps: tuple[Jump, ...], part: Path
-) -> Companions:
+def gather_companions(plan: VideoPlan, streams: list[StreamPlan], jumps: tuple[Jump, ...], part: Path) -> Companions:
     """Return the source's companions, and what the result cannot hold. Raises OutputError or MediaError."""
     folder = part.with_name(SIDE_FOLDER)
     create_folder(folder)
     companions = Companions(plan.target, plan.path)
     with doing("writing what goes beside the result"):
-        if plan.copies_companions:
-            companions.follow(part, plan.cut.since(plan.info.zero_s), plan.options, folder)
-        files = extract_streams(plan.path, streams, cut, jumps, folder)
+        files = extract_streams(plan.path, streams, plan.cut, jumps, folder)
         has_captions = CAPTIONS in plan.info.extras and not holds_captions(plan.encoder.codec, plan.suffix)
         if has_captions and isinstance(plan.source, VideoSource):
-            files += extract_captions(plan.source, cut, folder)
-    for file in files:
-        companions.add(file.path, file.ending, file.content)
+            files += extract_captions(plan.source, plan.cut, folder)
+        for file in files:
+            companions.add(file.path, file.ending, file.content, file.stream)
+        if plan.copies_companions:
+            companions.follow(part, plan.cut, plan.options, folder, plan.info.window)
     return companions
 
 

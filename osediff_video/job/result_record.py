@@ -45,6 +45,20 @@ class Restored:
 
 
 @dataclass(frozen=True)
+class Origin:
+    """Say what a companion was made of.
+
+    path: of its original, from the source's folder; empty if it was taken out of the source itself.
+    stamp: the size and the dates of the original. stream, ending: as in `SideFile`, if it has no original.
+    """
+
+    path: str = ""
+    stamp: str = ""
+    stream: int | None = None
+    ending: str = ""
+
+
+@dataclass(frozen=True)
 class ResultRecord:
     """Describe a verified video or image.
 
@@ -54,6 +68,7 @@ class ResultRecord:
     faults: the damage of its source.
     companions: the SHA-256 of each file that was written beside it, by name.
     namesakes: those that have the name of their original, which a result that is moved may come to lie beside.
+    origins: of the companions, by name. shape: what they are adapted to, as `Shape.to_json` returns it.
     """
 
     source: Content = field(default_factory=Content)
@@ -67,6 +82,8 @@ class ResultRecord:
     restored: Restored | None = None
     companions: dict[str, str] = field(default_factory=dict)
     namesakes: list[str] = field(default_factory=list)
+    origins: dict[str, Origin] = field(default_factory=dict)
+    shape: dict[str, Any] | None = None
 
     @property
     def notes(self) -> tuple[str, ...]:
@@ -105,6 +122,7 @@ def parse_record(values: dict[str, Any]) -> ResultRecord:
     parts: dict[str, Any] = {
         "source": Content(**values.get("source", {})),
         "result": Content(**values["result"]),
+        "origins": {name: Origin(**origin) for name, origin in values.get("origins", {}).items()},
         "faults": Faults(**values.get("faults", {})),
         "restored": Restored(**values["restored"]) if values.get("restored") else None,
     }

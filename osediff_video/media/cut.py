@@ -65,7 +65,7 @@ def select_cut(info: VideoInfo, start_s: Fraction | None, end_s: Fraction | None
     end_s = None if end_s is None else end_s + info.begins_s
     if not start_s:  # --start 0 is the beginning, with its audio and timecode
         return Cut(None, end_s, info.zero_s, slowdown)
-    return Cut(start_s + info.begins_s, end_s, slowdown=slowdown)
+    return Cut(start_s + info.begins_s, end_s, info.zero_s, slowdown)
 
 
 def measure_rounding(frame_rate: Fraction) -> Fraction:

@@ -15,16 +15,21 @@ LINE = rb"(?<![^\r\n])"
 BREAK = rb"(?:\r\n?|\n)"
 REST = rb"[^\r\n]*" + BREAK + b"?"
 LABEL = rb"(?:\d+[ \t]*|(?:(?<=\n\n)|(?<=\n\r\n))[^\r\n]+)" + BREAK
-HEAD = LINE + rb"(?:%s)??[ \t]*(%s)(?:[ \t]*-->[ \t]*|,(?=\d+:))(%s)" % (LABEL, CLOCK, CLOCK)
+EXACT_CLOCK = rb"(?:\d+:\d+:\d+(?:[.,:]\d+)?|\d+:\d+[.,]\d+)"  # a line of text may begin with 10:15
+ARROW = rb"[ \t]*-->[ \t]*"
+COMMA = rb",(?=\d+:\d+(?::\d+)?[.,]\d+[ \t]*(?:[\r\n]|\Z))"  # of SubViewer and YouTube
+HEAD = LINE + rb"(?:%s)??[ \t]*(%s)%s(%s)" % (LABEL, EXACT_CLOCK, ARROW, EXACT_CLOCK)
 BLOCK = HEAD + rb"(?s:.*?)(?=%s|\Z)" % HEAD
+COMMA_BLOCK = BLOCK.replace(ARROW, rb"(?:%s|%s)" % (ARROW, COMMA))
 EVENT = LINE + rb"(?:Dialogue|Comment):[^,]*, *(%s), *(%s)" % (CLOCK, CLOCK) + REST
 FRAMES = LINE + rb"\{(\d+)\}\{(\d*)\}" + REST
 XML_CLOCK = rb'"(\d+:\d+:\d+\.\d+)"'
 PARAGRAPH = rb"(?s)<(?:\w+:)?p\b[^>]*?\sbegin=%s[^>]*?\send=%s.*?</(?:\w+:)?p>\s*" % (XML_CLOCK, XML_CLOCK)
+SYNC = rb"(?is)<sync\s+start\s*=\s*\"?(\d+)().*?(?=<sync\s+start\s*=\s*\"?(\d+)|</body|\Z)"
 CUES = {
-    ".srt": BLOCK, ".vtt": BLOCK, ".sbv": BLOCK, ".sub": BLOCK, ".ass": EVENT, ".ssa": EVENT, ".ttml": PARAGRAPH,
+    ".srt": BLOCK, ".vtt": BLOCK, ".sbv": COMMA_BLOCK, ".sub": COMMA_BLOCK, ".ass": EVENT, ".ssa": EVENT,
     ".idx": LINE + rb"timestamp: *(%s)()" % CLOCK + REST,
-    ".smi": rb"(?is)<sync\s+start\s*=\s*\"?(\d+)().*?(?=<sync\s+start\s*=\s*\"?(\d+)|</body|\Z)",
+    ".ttml": PARAGRAPH, ".smi": SYNC, ".sami": SYNC,
 }  # fmt: skip
 """Patterns of a cue, by suffix. The first two groups are its start and its end, which may be empty."""
 
@@ -40,6 +45,7 @@ def retime_subtitles(data: bytes, suffix: str, cut: Cut, video: Path) -> bytes:
         return retime_subtitles(text, suffix, cut, video).decode(errors="surrogatepass").encode(codec, "surrogatepass")
     text = data.removeprefix(BOM_UTF8)
     head = data[: len(data) - len(text)]
+    text = apply_delays(text) if suffix == ".idx" else text
     pattern = CUES[suffix]
     per_s = Fraction(1000)
     if re.match(FRAMES, text):
@@ -54,6 +60,22 @@ def retime_subtitles(data: bytes, suffix: str, cut: Cut, video: Path) -> bytes:
     return head + text if re.search(pattern, text) else b""
 
 
+def apply_delays(idx: bytes) -> bytes:
+    """Return the index of VobSub with its delays in the timestamps. They add up until the next language."""
+    lines = []
+    delay_s = Fraction(0)
+    for line in idx.splitlines(keepends=True):
+        if delay := re.match(rb"delay: *([-+]?)(%s)" % CLOCK, line):
+            delay_s += parse_time(delay[2], Fraction(1)) * (-1 if delay[1] == b"-" else 1)
+        elif cue := re.match(CUES[".idx"], line):
+            time_s = max(Fraction(0), parse_time(cue[1], Fraction(1)) + delay_s)
+            lines.append(line.replace(cue[1], format_time(time_s, cue[1], Fraction(1)), 1))
+        else:
+            delay_s = Fraction(0) if line.startswith(b"id:") else delay_s
+            lines.append(line)
+    return b"".join(lines)
+
+
 def has_other_times(ttml: bytes) -> bool:
     """Return whether TTML has times beside those of its paragraphs, or counts in frames or ticks."""
     return len(re.findall(rb"\s(?:begin|end|dur)\s*=", ttml)) != 2 * len(re.findall(PARAGRAPH, ttml))
@@ -66,7 +88,7 @@ def retime_cue(cue: re.Match[bytes], suffix: str, cut: Cut, per_s: Fraction) -> 
         time_s = min(max(parse_time(time, per_s), cut.shift_s), cut.end_s or math.inf)
         return time and format_time(Fraction(time_s - cut.shift_s) * cut.slowdown, time, per_s)
 
-    end = cue[3] if suffix == ".smi" else cue[2]  # in SAMI, a cue lasts until the next
+    end = cue[3] if cue.re.pattern == SYNC else cue[2]  # in SAMI, a cue lasts until the next
     start_s = parse_time(cue[1], per_s)
     if start_s >= (cut.end_s or math.inf) or (start_s < cut.shift_s and parse_time(end or b"", per_s) <= cut.shift_s):
         return b""

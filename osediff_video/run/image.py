@@ -70,8 +70,7 @@ def run_image(
     check_size_fits(target, size)
     model = load_model(source_size, size)
     if earlier and is_image_finished(earlier, order, model, as_published):
-        confirm_result(earlier, order)
-        return ImageResult(earlier.notes)
+        return ImageResult(confirm_result(earlier, order))
 
     announce("upscaling")
     log_plan(source, source_size, target, size, model.for_factor(factor_between(source_size, size)).name)

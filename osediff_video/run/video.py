@@ -101,9 +101,9 @@ def run_video(
     upscaler = choose_job_model(plan, loaded, earlier)
     if earlier is not None:
         if result := find_finished(plan, earlier, build_manifest(plan, upscaler)):
-            confirm_result(earlier, order)
+            notes = confirm_result(earlier, order)
             LOG.info("%s: an earlier run has finished %s", plan.path, plan.target)
-            return replace(result, model=upscaler.name)
+            return replace(result, model=upscaler.name, notes=notes)
         plan, _ = plan_run(replace(order, overwrite=True))
         upscaler = choose_job_model(plan, loaded)
     return run_plan(plan, upscaler, progress, planned, complete)

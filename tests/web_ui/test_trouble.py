@@ -373,3 +373,15 @@ def test_a_full_output_folder_fails_its_job_which_goes_on_when_there_is_room(roo
         assert "make room" in session.actions.listed()[0]["detail"]
         session.queue.resume(1)
         assert session.finish() == ["done", "done"]
+
+
+def test_restore_gives_a_finished_job_its_new_companions(root):
+    with started(root) as session:
+        session.add(root / "a.mp4", end=0.1, only_stretch=True)
+        assert session.finish() == ["done"]
+        (root / "a.srt").write_text("1\n00:00:00,000 --> 00:00:01,000\nlate\n")
+        (root / "a.de.srt").write_text("no times")
+        (error,) = session.add(root / "a.mp4", end=0.1, only_stretch=True)["errors"]
+        (entry,) = session.queue.listed()
+    assert "a.de.srt is left out" in error
+    assert "00:00:00,100\nlate" in Path(entry.request.target).with_suffix(".srt").read_text()

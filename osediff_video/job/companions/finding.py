@@ -29,6 +29,7 @@ TIMED = (*SUBTITLES, *AUDIO)
 ANY_VIDEOS = (*VIDEOS, *MORE_VIDEOS, ".mod")
 TRACK_FOLDERS = "subs", "sub", "subtitles", "subtitle", "audio", "audios", "sound", "sounds", "dubs", "dub"
 DEEPEST_FOLDER = 3  # as in Subs/Team/Signs/
+MOST_TEAMS = 50  # more subfolders are those of videos that were renamed or removed
 EXTRA = re.compile(
     r"(?:(?:^|[-._ ])(?:trailer|sample)|-(?:scene|clip|interview|behindthescenes|deleted(?:scene)?|featurette|short"
     r"|extra|other))$",
@@ -155,17 +156,17 @@ def list_track_folders(beside: FolderIndex) -> list[Path]:
     return [path for name in filter(is_for_tracks, beside.names) for path in beside.list_named(name) if path.is_dir()]
 
 
-@lru_cache(64)
+@lru_cache(256)
 def list_shared_folders(folder: FolderIndex, beside: FolderIndex) -> list[Path]:
-    """Return the subfolders of a language or a team: those that are named after no video, and after no episode."""
-    videos = list_videos(beside)
-    stems = {fold_name(video.stem) for video in videos}
-    series = {name_series(stem) for stem in stems} - stems
+    """Return the subfolders of a language or a team: those that are named after no video."""
+    stems = list_video_stems(beside)
+    shared = [path for path in folder.visible if fold_name(path.name) not in stems and path.is_dir()]
+    return shared if len(shared) <= MOST_TEAMS else [path for path in shared if is_language_tag(path.name)]
 
-    def is_shared(name: str) -> bool:
-        return name not in stems and (name_series(name) == name or name_series(name) not in series)
 
-    return [path for path in folder.visible if is_shared(fold_name(path.name)) and path.is_dir()]
+@lru_cache(16)
+def list_video_stems(folder: FolderIndex) -> set[str]:
+    return {fold_name(video.stem) for video in list_videos(folder)}
 
 
 @lru_cache(16)

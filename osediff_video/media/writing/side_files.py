@@ -13,11 +13,12 @@ from av.packet import Packet
 from image_core.errors import OutputError
 from osediff_video.media.container import ffmpeg_name, open_container, reason
 from osediff_video.media.cut import Cut
+from osediff_video.media.image_subtitles import MOVERS
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.slow_motion import plan_slowed
 from osediff_video.media.stream_plan import StreamPlan, add_copy, codec_name, plan_stream
 from osediff_video.media.streams import OtherStreams
-from osediff_video.types import MILLISECOND, Jump
+from osediff_video.types import MILLISECOND, Jump, Window
 
 FORMATS = {
     "ass": ("ass", ".ass"),
@@ -32,14 +33,21 @@ FORMATS = {
 LANGUAGE = re.compile(r"[A-Za-z]{2,3}(-[A-Za-z0-9]{2,8})?")
 """A language tag that is safe in a file name."""
 
+IN_FRAMES = -1
+"""Stands for the index of closed captions, which have no stream."""
+
 
 @dataclass(frozen=True)
 class SideFile:
-    """Hold a file that waits for its place. ending: of its name, such as ".rus.srt". content: in words."""
+    """Hold a file that waits for its place. ending: of its name, such as ".rus.srt". content: in words.
+
+    stream: its index in the source, or `IN_FRAMES`.
+    """
 
     path: Path
     ending: str
     content: str
+    stream: int | None = None
 
 
 def extract_streams(
@@ -58,13 +66,14 @@ def extract_streams(
             plans = [plan_in_matroska(plan, container.streams[plan.index], cut) for plan in extracted]
         # a line before zero would make the muxer delay all lines
         filled = collect_streams(source, plans, replace(cut, start_s=cut.shift_s), jumps, collected)
-        return [split_off(collected, index, extracted[index].name) for index in sorted(filled)]
+        files = {index: split_off(collected, index, extracted[index].name) for index in sorted(filled)}
+        return [replace(file, stream=extracted[index].index) for index, file in files.items()]
     except (av.FFmpegError, ValueError, OSError) as error:
         raise OutputError(f"{source}: {extracted[0].name} cannot be written to a file ({reason(error)})") from error
 
 
-def retime_file(path: Path, cut: Cut, folder: Path) -> Path | None:
-    """Write a file of audio or subtitles with the result's times; None if nothing is left. Raises OseDiffError."""
+def rewrite_file(path: Path, cut: Cut, window: Window | None, folder: Path) -> Path | None:
+    """Write a file of audio or subtitles for a trim and a crop; None if nothing is left. Raises OseDiffError."""
     collected = folder / "streams.mkv"
     try:
         with open_container(path) as container:
@@ -72,11 +81,14 @@ def retime_file(path: Path, cut: Cut, folder: Path) -> Path | None:
             plans = [plan_slowed(plan_stream(one, "matroska", False), "matroska", cut.slowdown) for one in streams]
         if any(plan.action not in ("copy", "convert") for plan in plans):
             raise ValueError("Matroska cannot hold it")
+        plans = [
+            replace(one, action="rewrite", window=window) if window and one.codec in MOVERS else one for one in plans
+        ]
         if not collect_streams(path, plans, replace(cut, start_s=cut.shift_s), (), collected):
             return None
         return split_off(collected, 0, "").path if path.suffix.lower() == ".sup" else collected
     except (av.FFmpegError, ValueError) as error:
-        raise OutputError(f"its times cannot be changed: {reason(error)}") from error
+        raise OutputError(f"it cannot be adapted to the result: {reason(error)}") from error
 
 
 def plan_in_matroska(plan: StreamPlan, stream: av.stream.Stream, cut: Cut) -> StreamPlan:
@@ -127,7 +139,7 @@ def extract_captions(source: VideoSource, cut: Cut, folder: Path) -> list[SideFi
                     output.mux_one(packet)
     except (av.FFmpegError, ValueError, OSError) as error:
         raise OutputError(f"{source.info.path}: its captions cannot be written to a file ({reason(error)})") from error
-    return [SideFile(path, ".scc", "the text of the closed captions")] if path.exists() else []
+    return [SideFile(path, ".scc", "the text of the closed captions", IN_FRAMES)] if path.exists() else []
 
 
 def open_output(path: Path, muxer: str) -> OutputContainer:

@@ -45,9 +45,9 @@ class Records:
             return Earlier(task.target, MADE_EARLIER, record=record)
         return Earlier(task.target, "planned")
 
-    def confirm(self, task: Task, record: ResultRecord) -> None:
-        """Do as `confirm_result` for what `find` has returned as finished. Raises OSError."""
-        confirm_result(record, task.order)
+    def confirm(self, task: Task, record: ResultRecord) -> tuple[str, ...]:
+        """Do as `confirm_result` for what `find` has returned as finished."""
+        return confirm_result(record, task.order)
 
     def complete(self, planned: Outcome, record: ResultRecord, written: Path, notes: Sequence[str]) -> ResultRecord:  # noqa: ARG002
         """Return the record of a new result as it is to be stored; see `CompleteRecord`."""

@@ -74,7 +74,7 @@ class Runner:
         return self._try_check(task, confirms=False)
 
     def confirm(self, task: Task) -> Outcome:
-        """Do as `check`, and take the steps that a kill may have left undone if the task is finished."""
+        """Do as `check`, and if the task is finished, update its companions and finish what a kill has left undone."""
         return self._try_check(task, confirms=True)
 
     @check_arguments
@@ -197,9 +197,9 @@ class Runner:
         task = replace(task, target=earlier.target)
         if earlier.state == MADE_EARLIER:
             assert earlier.record is not None
-            if confirms:
-                self.records.confirm(task, earlier.record)
             result = recall_result(task.target, earlier.record)
+            if confirms:
+                result = replace(result, notes=self.records.confirm(task, earlier.record) or result.notes)
             finished = Outcome(task, MADE_EARLIER, notes=result.notes)
             return finished if task.is_image else judge_result(finished, result)
         if earlier.state == "planned":

@@ -78,8 +78,7 @@ class VideoJob:
         """Return the result where an earlier run made it. Raises OutputError where it is another one's."""
         if self.finished is None or (result := find_finished(self.plan, self.finished, manifest)) is None:
             return None
-        confirm_result(self.finished, self.task.order)
-        return result
+        return replace(result, notes=confirm_result(self.finished, self.task.order))
 
     def open(self, manifest: Manifest) -> Job:
         """Return the job as a context, now that it is known what decides its bits."""

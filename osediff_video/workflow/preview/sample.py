@@ -1,5 +1,6 @@
 """Upscale a few seconds of a video, and measure on them what the whole would take."""
 
+import math
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from fractions import Fraction
@@ -85,7 +86,8 @@ def plan_sample(whole: Order, at_s: Fraction | None, seconds: Fraction) -> Plann
         info = open_source(whole.source, options)[0].info
         begins_s = options.start_s or Fraction(0)
         ends_s = options.end_s or Fraction(info.duration_s or 0)
-        start_s = at_s if at_s is not None else begins_s + (ends_s - begins_s) / 3
+        first = math.floor((begins_s + (ends_s - begins_s) / 3) * info.frame_rate)  # whole frames measure best
+        start_s = max(begins_s, first / info.frame_rate) if at_s is None else at_s
         part = replace(options, start_s=start_s, end_s=start_s + seconds)
         order = replace(whole, options=part, copies_companions=False)
     plan, finished = plan_run(order)

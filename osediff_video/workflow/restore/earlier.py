@@ -71,10 +71,10 @@ class FolderRecords(Records):
             return Earlier(target, "skipped", f"was restored earlier with other options{details}")
         return Earlier(target, "skipped" if task.overwrite and task.restart else MADE_EARLIER, record=record)
 
-    def confirm(self, task: Task, record: ResultRecord) -> None:
+    def confirm(self, task: Task, record: ResultRecord) -> tuple[str, ...]:
         if self.output / get_restored(record).target != task.target:
             record = move_record(self.output, record, task.target)
-        super().confirm(task, record)
+        return super().confirm(task, record)
 
     def complete(self, planned: Outcome, record: ResultRecord, written: Path, notes: Sequence[str]) -> ResultRecord:
         task = planned.task

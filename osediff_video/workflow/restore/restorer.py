@@ -173,7 +173,11 @@ class Restorer:
         progress: as in `upscale`; a photograph counts as 100 frames.
         """
         if item.state == MADE_EARLIER or item.is_damaged:
-            return self.finish(self.runner.confirm(self._build_task(item, self.asked)))
+            confirmed = self.runner.confirm(self._build_task(item, self.asked))
+            for note in confirmed.notes:
+                self.callbacks.show_message(f"note: {item.name}: {note}")
+            ended = self.finish(confirmed)
+            return replace(ended, notes=tuple(dict.fromkeys((*ended.notes, *confirmed.notes))))
         if item.state != "planned" or item.target is None:
             return item
         self.callbacks.progress = (lambda _, state: progress(state)) if progress else None

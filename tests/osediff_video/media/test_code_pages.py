@@ -205,3 +205,15 @@ def test_notes_and_json_can_name_such_tags(tmp_path, suffix):
     events = run("upscale", source, "-o", tmp_path / f"b{suffix}", *options, "--json").stdout
     assert ".ttf" in str([json.loads(line) for line in events.splitlines()])
     assert ".ttf" in run("probe", source, *options).output
+
+
+def test_a_repeat_writes_the_stream_again_and_makes_room_for_a_new_file(tmp_path):
+    source = write_source(tmp_path / "in.mkv", [RUSSIAN])
+    words = "restore", source, "-o", tmp_path / "out", "--model", "none", "--scale", "1"
+    run(*words)
+    (tmp_path / "out/in.rus.srt").unlink()
+    run(*words)
+    assert read_subtitle_files(tmp_path / "out") == {"in.rus.srt": format_srt(RUSSIAN)}
+    (tmp_path / "in.rus.srt").write_bytes(b"mine")
+    run(*words)
+    assert read_subtitle_files(tmp_path / "out") == {"in.rus.srt": b"mine", "in.2.rus.srt": format_srt(RUSSIAN)}

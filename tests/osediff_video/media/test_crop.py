@@ -13,12 +13,12 @@ from PIL import Image
 from image_core.errors import MediaError
 from osediff_video import VideoOptions, output_name, probe, summarize, upscale_frames
 from osediff_video.media.dvd_subtitles import encode
-from osediff_video.media.image_subtitles import MOVERS
+from osediff_video.media.image_subtitles import MOVERS, segments
 from osediff_video.media.reading.bars import find_bars
 from osediff_video.options.encoding import Encoding
 from osediff_video.sources.open import open_source
 from osediff_video.types import Crop, Orientation, Window
-from tests.support.media_files import copy, read, write_video
+from tests.support.media_files import copy, packets, read, write_video
 from tests.support.plain_resize import PlainResize
 from tests.support.woven import HEIGHT, WIDTH, moments
 
@@ -188,3 +188,15 @@ def test_the_subtitles_of_a_cropped_file_have_its_canvas(tmp_path):
         stream = container.streams.subtitles[0]
         assert result.verification.ok and b"size: 128x56" in stream.codec_context.extradata
         assert shown("dvdsub", bytes(next(container.demux(stream))))[0] == (30, 47, 40, 8)
+
+
+@pytest.mark.integration
+def test_the_pictures_of_a_sup_file_follow_the_crop(tmp_path):
+    source = write(tmp_path / "in.mkv", moments(3))
+    data = bytearray(pgs_packet(30, 84))
+    head = b"PG" + struct.pack(">II", 900, 0)
+    (tmp_path / "in.sup").write_bytes(b"".join(head + data[at - 3 : end] for _, at, end in segments(data, 0, 1)))
+    copy(source, tmp_path / "out.mkv", crop="128x56+0+20", strict=True)
+    moved = packets(tmp_path / "out.sup", "subtitles")
+    assert shown("pgssub", b"".join(packet for _, packet in moved))[0] == (30, 47, 40, 8)
+    assert {time_s for time_s, _ in moved} == {Fraction(1, 100)}

@@ -16,6 +16,8 @@ SRT = (
     "2\n00:00:00,000 --> 00:00:01,000 X1:5\nCafé at 00:00:03,000\n1984\n\n"
     "3\n00:00:04,000 --> 00:00:06,000\n<i>late</i>\n\n",
 )
+TIMES = "10:15,10:45 and 11:15\n10:15 --> 10:45\n1:10:15,1:10:45\n"
+"""Lines of text that resemble the head of a cue."""
 FORMATS = [
     (".srt", "1\n0:0:1.5-->0:0:2\na\n2\n00:00:03 --> 00:00:04.5\nb", "2\n00:00:02,000 --> 00:00:05.000\nb"),
     (
@@ -33,6 +35,16 @@ FORMATS = [
         "id: en\ntimestamp: 00:00:01:000, filepos: 000\ntimestamp: 00:00:03:250, filepos: 800\n",
         "id: en\ntimestamp: 00:00:02:500, filepos: 800\n",
     ),
+    (
+        ".idx",
+        "id: en\ndelay: 00:00:03:000\ntimestamp: 00:00:01:000, filepos: 0\ndelay: -00:00:00:500\n"
+        "timestamp: 00:00:02:000, filepos: 8\nid: de\ntimestamp: 00:00:03:000, filepos: 9\n",
+        "id: en\ntimestamp: 00:00:04:000, filepos: 0\n"
+        "timestamp: 00:00:05:000, filepos: 8\nid: de\ntimestamp: 00:00:02:000, filepos: 9\n",
+    ),
+    (".srt", f"1\n00:00:03,000 --> 00:00:04,000\n{TIMES}", f"1\n00:00:02,000 --> 00:00:04,000\n{TIMES}"),
+    (".sbv", f"0:00:03.000,0:00:04.000\n{TIMES}", f"0:00:02.000,0:00:04.000\n{TIMES}"),
+    (".sami", "<SYNC Start=1000>b<SYNC Start=3000>c", "<SYNC Start=0>b<SYNC Start=2000>c"),
     (".sub", "{1}{1}25\n{0}{25}a\n{75}{100}b\n", "{1}{1}25.000\n{50}{100}b\n"),
     (".sub", "00:00:01.00,00:00:02.00\na\n\n00:00:03.00,00:00:04.00\nb\n", "00:00:02.00,00:00:04.00\nb\n"),
     (

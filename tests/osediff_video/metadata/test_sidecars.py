@@ -5,7 +5,7 @@ import re
 import pytest
 from PIL import Image
 
-from osediff_video.job.companions.placing import add_missing
+from osediff_video.job.companions.repeat import update_companions
 from osediff_video.job.result_record import ResultRecord
 from osediff_video.options.video import VideoOptions
 from tests.support.media_files import write_video
@@ -28,7 +28,7 @@ def copy(folders, source, target, sidecars, orientation=1):
     Image.new("RGB", (96, 128) if orientation > 4 else (128, 96)).save(target)
     for name, data in sidecars.items():
         source.with_name(name).write_bytes(data)
-    add_missing(ResultRecord(), source, target, VideoOptions())
+    update_companions(ResultRecord(), source, target, VideoOptions())
     return {path.name: path.read_bytes() for path in folders[1].iterdir() if path != target}
 
 
@@ -72,6 +72,6 @@ def test_a_video_takes_the_files_of_its_camera_along(folders):
     source, target = write_video(folders[0] / "a.mov", [0]), write_video(folders[1] / "a.mp4", [0], size=(96, 128))
     for name in ("a.THM", "aM01.XML", "a.mov.xmp"):
         source.with_name(name).write_bytes(XMP % 1)
-    add_missing(ResultRecord(), source, target, VideoOptions())
+    update_companions(ResultRecord(), source, target, VideoOptions())
     assert {path.name for path in folders[1].iterdir()} == {"a.mp4", "a.THM", "aM01.XML", "a.mp4.xmp"}
     assert b'stDim:w="128"' in target.with_name("a.mp4.xmp").read_bytes()
