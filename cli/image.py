@@ -34,7 +34,7 @@ from osediff_video.workflow.batch.task import Task
     "-o",
     "--output",
     type=click.Path(path_type=Path),
-    help="File or folder to write.  [default: a PNG beside SOURCE]",
+    help="File or folder to write.  [default: beside SOURCE]",
 )
 @dry_run_option
 @overwrite_option
@@ -44,9 +44,8 @@ from osediff_video.workflow.batch.task import Task
     "--format",
     "kind",
     type=click.Choice([suffix[1:] for suffix in WRITABLE_IMAGES]),
-    default="png",
-    show_default=True,
-    help="Image format, unless OUTPUT names one.",
+    default=None,
+    help="Image format, unless OUTPUT names one.  [default: png; dpx and exr stay]",
 )
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Report results as JSON, one object per image.")
 @flag("record")
@@ -124,7 +123,7 @@ def read_image_settings(output: Path | None, values: dict[str, Any]) -> Task:
 
 
 def list_tasks(
-    found: list[tuple[Path, Path]], output: Path | None, several: bool, settings: Task, kind: str
+    found: list[tuple[Path, Path]], output: Path | None, several: bool, settings: Task, kind: str | None
 ) -> list[Task]:
     """Return a task for each image that `expand` found. Raises UsageError or OutputError."""
     is_folder = output is not None and names_folder(output)
@@ -190,14 +189,15 @@ def check_maps(tasks: Sequence[Task], uncertainty: Path, several: bool) -> None:
             check_parent(target, creates_folder=True)
 
 
-def image_target(source: Path, output: Path | None, label: str, several: bool, below: Path, kind: str) -> Path:
+def image_target(source: Path, output: Path | None, label: str, several: bool, below: Path, kind: str | None) -> Path:
     """Return where the result goes: beside its source or `below` the output, unless the output's name says otherwise.
 
-    label: "x4" or "1080p", which the name ends in; "" keeps the source's name. kind: ending of the name.
+    label: "x4" or "1080p", which the name ends in; "" keeps the source's name. kind: its ending, or None.
     """
-    from osediff_video.files.target import default_image_target
+    from osediff_video.files.target import default_image_suffix, default_image_target
 
-    default = (default_image_target(source, label) if label else source).with_suffix(f".{kind}")
+    suffix = f".{kind}" if kind else default_image_suffix(source)
+    default = (default_image_target(source, label) if label else source).with_suffix(suffix)
     if output is None:
         return default
     return output / below / default.name if several or names_folder(output) else output

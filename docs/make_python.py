@@ -66,7 +66,7 @@ PER_SCENE = " Can be set per scene."
 FOR_OUR_CODE = {
     "VideoPlan": (
         "sources", "overwrite", "encoding", "restart", "stages", "model_size", "recording", "kept_names",
-        "scale, split", "is_private", "copies_companions",
+        "replaceable_names", "starts_on_screen, keeps_profile", "scale, split", "is_private", "copies_companions",
     ),
     "VideoOptions": ("from_preset",),
     "Frame": ("pixels", "original", "damage", "boundary", "settings_index", "captions"),

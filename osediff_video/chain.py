@@ -41,6 +41,7 @@ from osediff_video.stages.film.build import build_film_repairs
 from osediff_video.stages.film.stabilize import Stabilize
 from osediff_video.stages.grain import Grain
 from osediff_video.stages.guard.stage import Guard
+from osediff_video.stages.highlights import Highlights
 from osediff_video.stages.interpolation.timing import Timing
 from osediff_video.stages.motion import Motion
 from osediff_video.stages.pace import Pace
@@ -70,6 +71,7 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
     """Return the stages up to `Motion`, then the later stages that the model and the options need."""
     model, options, source = scenes.usual.upscaler, plan.options, plan.source_format
     restore = build_restore(plan, scenes)
+    template = plan.encoder.template
     needs_blend = not model.generative if model.has_detail else bool(restore and not restore.is_recurrent)
     runs_ahead = model.device_type == "cuda" and not options.realtime
     threads = max(2, count_flow_threads(*source.size)) if runs_ahead else 1
@@ -84,6 +86,7 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
         build_per_scene(scenes, "guard", partial(Guard, threads=threads)),  # puts back erased content
         Strength(scenes) if model.is_cascade else None,  # blends the result of lite with a plain resize
         build_video_faces(scenes, plan.source),  # after the guard, which would take their new detail for an error
+        Highlights() if template and template.is_linear else None,  # keeps the levels of an EXR
         build_per_scene(scenes, "stabilize", lambda _: Stabilize()),  # moves the result onto that path
         *plan.stages,  # the user's own
         plan.interpolation,  # raises the frame rate
@@ -178,7 +181,15 @@ def build_pipeline(plan: VideoPlan, model: Upscaler, job: Job | None = None) -> 
     fading = create_fading_tracker(plan, overrides, job)
     light = create_light_tracker(plan, overrides)
     analysis = Analysis(plan, scenes, create_tracker(plan, model, scenes, job), fading=fading, light=light)
+    analysis = replace(analysis, fills_transparent=fills_transparent(plan, model))
     return Pipeline(plan, analysis, stages, model, find_pace(stages))
+
+
+def fills_transparent(plan: VideoPlan, model: Upscaler) -> bool:
+    """Return whether colours under an alpha of 0 are replaced. DPX and EXR keep them, and so does a mere copy."""
+    template = plan.encoder.template
+    is_copy = not model.capabilities.has_network and plan.upscaled_size == plan.source_format.size
+    return template is None or not (template.files or is_copy)
 
 
 def load_flow_estimator(options: VideoOptions, model: Upscaler) -> Estimator | None:

@@ -37,7 +37,7 @@ VALUES = {
     "fps": 12, "crop": "16x16+2+0", "aspect": "2:1", "interpolate": "2x", "slow_motion": 2, "chroma_shift": "2,0",
     "rotate": 90, "seed": 1, "fuse": False, "guard": False, "codec": "ffv1", "crf": 40, "preset": "ultrafast",
     "pix_fmt": "yuv444p", "options": {"qp": "40"}, "frames": "%03d.tif", "bitrate": "20k", "input_matrix": "bt709",
-    "input_range": "full", "temporal": "off", "color_fix": "adain",
+    "input_range": "full", "temporal": "off", "color_fix": "adain", "keep_names": False,
 }  # fmt: skip
 """For options whose declaration does not tell another value that is worth trying."""
 

@@ -31,6 +31,7 @@ NAMES = ("osediff", "osediff-video")
 PACKAGES = r"(?:image_core|osediff_video|train|cli|tests|benchmarks|docs|samples|examples)"
 CODE = ("image_core", "osediff_video", "train", "cli")
 FOREIGN_OPTIONS = {
+    "--ch",
     "--without-shared",
     "--shown",
     "--tuning",

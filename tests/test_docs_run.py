@@ -23,6 +23,7 @@ from image_core.networks.community.catalogue import entries
 from tests.cli.test_restore_again import keep_both
 from tests.image_core.models.test_models import published  # noqa: F401 - a fixture
 from tests.image_core.models.test_tiny_decoder import write_tiny
+from tests.support.cinema_files import write_dpx, write_exr
 from tests.support.community_models import compact, write_model, write_onnx
 from tests.support.media_files import sample_image, write_video
 from tests.support.pairs import draw_picture, reduce_picture, save_picture, to_bytes, write_pairs
@@ -108,6 +109,10 @@ def prepare(words, request):
         faces.get_folder().mkdir(parents=True)
         shutil.copy(request.getfixturevalue("shared") / "data/peers" / faces.DETECTOR, faces.get_folder())
         write_model(faces.get_folder() / faces.RESTORER, compact(1))
+    if "scan_4k/" in words:
+        for number in (1001, 1002):
+            write_dpx(Path(f"scan/shot.{number}.dpx"), number, size=(32, 48))
+            write_exr(Path(f"plate/shot.{number}.exr"), np.float16(draw_picture(number)), number)
     if "taesd" in words:
         write_tiny(Path("taesd"))
     if "bluray.mkv" in words:

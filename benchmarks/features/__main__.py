@@ -3,49 +3,33 @@
 The figures are the medians of whole processes, start-up included, which run in turns. The web UI is timed by request.
 The other tool usually does less, so a ratio is a distance from the floor. A feature whose model is not installed is
 reported with its error. Needs `ffmpeg` on the path, and Linux or macOS.
+
+The features "sequence of ..." have their own size and figures; see `sequences.py`.
 """
 
 import argparse
 import json
 import os
 import re
-import resource
 import shutil
 import statistics
 import subprocess
 import sys
 import tempfile
-import time
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
-from typing import NamedTuple
 
 from benchmarks.features.inputs import FFMPEG, write_inputs
+from benchmarks.features.sequences import time_formats
 from benchmarks.features.table import FEATURES, Feature
+from benchmarks.features.timing import Times, measure
 from benchmarks.features.web_ui import WebUi
 from benchmarks.support.methods import peers_installed
 
 HERE = Path(__file__).resolve().parents[2]
 CALLS = sys.executable, "-P", str(Path(__file__).with_name("calls.py"))
-
-
-class Times(NamedTuple):
-    wall_s: float
-    cpu_s: float
-
-
-def count_children_cpu_s() -> float:
-    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return usage.ru_utime + usage.ru_stime
-
-
-def measure(work: Callable[[], object], count_cpu_s: Callable[[], float] = count_children_cpu_s) -> Times:
-    cpu_s = count_cpu_s()
-    began = time.perf_counter()
-    work()
-    return Times(time.perf_counter() - began, count_cpu_s() - cpu_s)
 
 
 def time_feature(feature: Feature, folder: Path, checkout: Path | None) -> Times:
@@ -103,7 +87,9 @@ def main() -> None:
     parser.add_argument("--data", type=Path, help="see benchmarks/README.md; allows best")
     given = parser.parse_args()
     features = {name: feature for name, feature in FEATURES.items() if re.search(given.only, name)}
-    for size in given.sizes:
+    for row in time_formats(given.clip.resolve(), given.frames, given.turns, given.only):
+        print(json.dumps(row), flush=True)
+    for size in given.sizes if features else ():
         with tempfile.TemporaryDirectory() as folder, peers_installed(given.data):
             write_inputs(given.clip, size, given.frames, Path(folder))
             for name, feature in features.items():

@@ -73,7 +73,7 @@ RULES: tuple[Rule, ...] = (
     ("draws", lambda v: not v.get("uncertainty", True), "it is for --uncertainty"),
     ("seed", lambda v: not (v.get("uncertainty", True) or v.get("as_published")), "it is for --uncertainty"),
     *(declared_rule(name, *pair) for name, spec in FLAGS.items() for pair in spec.ignored_if.items()),
-    ("kind", lambda v: v.get("as_published") and v["kind"] != "png", "--as-published writes PNG"),
+    ("kind", lambda v: v.get("as_published") and v["kind"] not in (None, "png"), "--as-published writes PNG"),
     ("kind", lambda v: names_file(v) and is_image(v["output"]), "the name given to --output decides"),
     ("naming", names_file, "the name given to --output decides"),
     ("naming only_below", lambda v: "sources" in v and all(map(is_pattern, sources_of(v))), "it is for video files"),

@@ -40,13 +40,14 @@ from osediff_video import (
     output_name,
     probe,
 )
+from osediff_video.files.suffixes import CINEMA_IMAGES, CONTAINERS
 from osediff_video.files.target import shorten_name
 from osediff_video.job.companions.finding import find_companions
 from osediff_video.options.quoting import join_arguments
 
 STATIC = Path(__file__).parent / "static"
 SAMPLE = STATIC / "sample.mp4"
-SUFFIXES = {".mp4", ".m4v", ".mkv", ".mov", ".webm", ".ts", ".gif", ".png", ".jpg", ".jpeg", ".webp", ".tif", ".tiff"}
+SUFFIXES = {*CONTAINERS, ".png", ".jpg", ".jpeg", ".webp", ".tif", ".tiff", *CINEMA_IMAGES}
 """What counts as an extension in a typed name, unlike the end of "Vol. 2"."""
 
 AV1_SPEEDS = {"veryfast": "9", "fast": "8", "medium": "6", "slow": "4"}
@@ -165,7 +166,11 @@ class Actions:
         """Return the path of the output: the typed name, or the usual one, numbered if taken. Raises OutputError."""
         stem, suffix = split_name(usual)
         typed_stem, typed_suffix = split_name(controls.name.strip())
-        suffix = (controls.image_format if suffix == ".png" else controls.container) or typed_suffix or suffix
+        suffix = (
+            (controls.image_format if suffix in (".png", *CINEMA_IMAGES) else controls.container)
+            or typed_suffix
+            or suffix
+        )
         folders = self.folders.choose_output(controls.folder)
         if typed_stem:
             return shorten_name(folders.writable(typed_stem + suffix))

@@ -7,6 +7,7 @@ from image_core.options.objections import judge_backend, judge_options
 from image_core.options.spec import specs_of
 from image_core.options.upscale import Engine, Precision, UpscaleOptions
 from osediff_video.files.suffixes import PIPE
+from osediff_video.media.color import is_rgb
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.parsing import AUTO_ASPECT, AUTO_CROP, AUTO_SHIFT
 from osediff_video.options.specs import option_specs
@@ -92,6 +93,8 @@ def find_unused_by_video(order: Order) -> Reasons:
     if suffix in ("", ".gif"):
         names = {*OF_ENCODING, "audio"} - {"frames", "pix_fmt"}
         reasons |= dict.fromkeys(names, f"the result is {'a GIF' if suffix else 'an image sequence'}")
+    if not suffix and not is_rgb(order.encoding.pix_fmt or "rgb24"):
+        reasons["pix_fmt"] = "an image sequence is RGB"
     return reasons
 
 

@@ -10,7 +10,10 @@ from pathlib import Path
 PIPE = Path("-")
 """Standard input as a source, standard output as a target."""
 
-WRITABLE_IMAGES = (".png", ".jpg", ".jpeg", ".webp", ".tif", ".tiff", ".bmp", ".avif")
+CINEMA_IMAGES = (".dpx", ".exr")
+"""Film scans and plates, whose results have their format by default."""
+
+WRITABLE_IMAGES = (".png", ".jpg", ".jpeg", ".webp", ".tif", ".tiff", ".bmp", ".avif", *CINEMA_IMAGES)
 """Images that `osediff-video image` writes."""
 
 IMAGES = (*WRITABLE_IMAGES, ".jfif", ".jpe", ".tga", ".ppm", ".pgm", ".pbm", ".pnm", ".jp2")
@@ -25,7 +28,7 @@ RAW_IMAGES = (
 )  # fmt: skip
 """What cameras store before it is developed."""
 
-UNREADABLE_IMAGES = (*HEIC_IMAGES, ".dpx", ".exr", ".hdr", ".psd", ".jxl", ".svg", ".xcf", *RAW_IMAGES)
+UNREADABLE_IMAGES = (*HEIC_IMAGES, ".hdr", ".psd", ".jxl", ".svg", ".xcf", *RAW_IMAGES)
 """Images that are not read: they are named, not passed over."""
 
 CONTAINERS = {
@@ -45,7 +48,7 @@ VIDEOS = (
 FRAME_NAMES = "frame_%08d.png"
 """Names of the frames in a folder, unless the user gives others."""
 
-FRAME_SUFFIXES = (".png", ".tif", ".tiff", ".jpg", ".jpeg", ".webp")
+FRAME_SUFFIXES = (".png", ".tif", ".tiff", ".jpg", ".jpeg", ".webp", ".bmp", *CINEMA_IMAGES)
 """Endings of numbered frames that can be written."""
 
 NUMBER = re.compile(r"%(?:0?(\d{1,2}))?d")

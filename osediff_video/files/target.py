@@ -18,9 +18,13 @@ from image_core.storage.permissions import restrict
 from osediff_video.files.disc_images import refuse_disc
 from osediff_video.files.privacy import find_guards
 from osediff_video.files.suffixes import (
+    CINEMA_IMAGES,
     CONTAINERS,
     FRAME_NAMES,
+    FRAME_SUFFIXES,
+    NUMBER,
     PIPE,
+    UNREADABLE_IMAGES,
     WRITABLE_IMAGES,
     ending,
     is_image,
@@ -40,6 +44,7 @@ JOB_NAME_BYTES = 24
 SHORTENED_BYTES = 180
 """What is kept of a name that is too long, so that there is room for a number, a language or a model."""
 NOT_ON_WINDOWS = re.compile(r'[<>:"|?*]|^(?:con|prn|aux|nul|com[1-9]|lpt[1-9])(?=\.|$)', re.IGNORECASE)
+DIGITS = re.compile(r"\d+")
 IN_USE = "is write-protected or open in another program; close it there, then run the same command again"
 
 
@@ -72,6 +77,7 @@ def check_target(
 
     Raises MediaError for a missing source, OutputError for the target.
     """
+    check_frame_suffix(target)
     target, selected = split_pattern(target)
     names = selected or names
     if target == PIPE:
@@ -94,6 +100,15 @@ def check_target(
     check_parent(target, creates_folder)
 
 
+def check_frame_suffix(target: Path) -> None:
+    """Refuse the name of an image that cannot be written, such as out/%04d.jxl, which would become a folder's."""
+    suffix = target.suffix.lower()
+    is_numbered = bool(NUMBER.search(target.name)) and suffix not in CONTAINERS
+    if (is_numbered or suffix in UNREADABLE_IMAGES) and suffix not in FRAME_SUFFIXES and not target.exists():
+        what = f"frames cannot be written as {suffix}" if suffix else "has no file extension"
+        raise OutputError(f"{target}: {what}; expected one of {' '.join(FRAME_SUFFIXES)}")
+
+
 def check_unnamed_frames(sources: Sequence[Path], target: Path) -> None:
     """Refuse a target without a container's suffix, unless it is the folder for an image sequence's result."""
     has_sequence = any(source.is_dir() or is_pattern(source) for source in sources)
@@ -102,6 +117,8 @@ def check_unnamed_frames(sources: Sequence[Path], target: Path) -> None:
     expected = f"expected one of {' '.join(CONTAINERS)}"
     if is_image(target) and all(map(is_image, sources)):
         raise OutputError(f"{target}: upscale writes videos; for an image, use osediff-video image")
+    if target.suffix.lower() in FRAME_SUFFIXES:
+        expected += f", or a pattern such as {target.stem}/%04d{target.suffix}"
     if target.suffix:
         raise OutputError(f"{target}: cannot write {target.suffix}; {expected}")
     raise OutputError(f"{target}: has no file extension; {expected}{OR_FOLDER}")
@@ -166,7 +183,7 @@ def check_replaceable(target: Path, overwrite: bool, names: str | None = None, k
     if not target.exists() or (target.is_dir() and not list_content(target)):
         return
     if target.is_dir() and (foreign := min(list_content(target) - list_ours(target, names, kept), default=None)):
-        ours = "frames with the source's names" if kept else names or "frame_NNNNNNNN.png"
+        ours = "frames that are named like the new ones" if kept else names or "frame_NNNNNNNN.png"
         raise OutputError(
             f"{target}: holds {foreign.name}, and even --overwrite replaces only folders of {ours}; "
             "choose another output"
@@ -194,10 +211,15 @@ def list_content(folder: Path) -> set[Path]:
 
 
 def list_ours(folder: Path, names: str | None, kept: Collection[str]) -> set[Path]:
-    """Return the plain files in a folder of frames that have a name which this program writes."""
-    pattern = matcher(names or FRAME_NAMES)
-    taken = set(kept)
-    named = (path for path in folder.iterdir() if path.name in taken or pattern.fullmatch(path.name))
+    """Return the plain files in a folder of frames that have a name which this program writes, in any format."""
+    patterns = [matcher(Path(pattern).stem) for pattern in (names or FRAME_NAMES, FRAME_NAMES)]
+    shapes = {DIGITS.sub("0", Path(name).stem) for name in kept}  # the source may have had other frames
+    frames = (path for path in folder.iterdir() if path.suffix.lower() in FRAME_SUFFIXES)
+    named = (
+        path
+        for path in frames
+        if DIGITS.sub("0", path.stem) in shapes or any(one.fullmatch(path.stem) for one in patterns)
+    )
     return {path for path in named if path.is_file() and not path.is_symlink()}
 
 
@@ -273,8 +295,12 @@ def result_name(source: Path, scale: str) -> str:
 
 
 def default_image_target(source: Path, label: str) -> Path:
-    """Return where the result of one image goes unasked: a PNG beside it, named by `label` ("x4", "1080p")."""
-    return shorten_name(source.parent / f"{source.stem}.png", f"_{label}")
+    """Return where the result of one image goes unasked: beside it, named by `label` ("x4", "1080p")."""
+    return shorten_name(source.parent / f"{source.stem}{default_image_suffix(source)}", f"_{label}")
+
+
+def default_image_suffix(source: Path) -> str:
+    return source.suffix.lower() if source.suffix.lower() in CINEMA_IMAGES else ".png"
 
 
 def name_page(target: Path, number: int) -> Path:

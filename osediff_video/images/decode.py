@@ -10,7 +10,7 @@ import numpy as np
 from PIL import Image
 
 from image_core.reporting.remarks import Remark
-from osediff_video.images import deep, png, profiles
+from osediff_video.images import cinema, deep, png, profiles
 from osediff_video.images.avif import read_deep_avif
 from osediff_video.images.decoded import Decoded, check_memory
 from osediff_video.images.embedded import find_turn, parse_block, read_embedded, read_tiff_tags, turn_metadata
@@ -32,9 +32,6 @@ from osediff_video.metadata.tiff_tags import ICC
 from osediff_video.metadata.xmp_geometry import ORIENTATIONS
 from osediff_video.types import UPRIGHT, ImageArray, Orientation
 
-CINEMA = {b"v/1\x01": "EXR", b"SDPX": "DPX", b"XPDS": "DPX"}
-"""First bytes of formats that neither Pillow nor the wheels of OpenCV read."""
-
 HEIC_BRANDS = (b"heic", b"heix", b"heim", b"heis", b"hevc", b"hevx", b"mif1", b"msf1")
 RAW = "RAW has to be developed first: export a 16-bit TIFF from your photo application (or `darktable-cli IN OUT.tif`)"
 DNG_VERSION = 50706
@@ -53,12 +50,8 @@ def decode(data: bytes) -> Decoded:
     """
     if not data:
         raise ValueError("the file is empty")
-    if kind := CINEMA.get(data[:4]):
-        light = "-vf scale=out_transfer=srgb " if kind == "EXR" else ""
-        raise ValueError(
-            f"{kind} cannot be read by the libraries here; convert it to PNG of 16 bits with a current FFmpeg: "
-            f"ffmpeg -i IN.{kind.lower()} {light}-pix_fmt rgb48be OUT.png"
-        )
+    if data.startswith(cinema.SIGNATURES):
+        return cinema.decode_cinema(data)
     if is_heic(data):
         result = decode_heic(data)
     elif data.startswith(SIGNATURES):

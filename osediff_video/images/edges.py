@@ -82,6 +82,11 @@ def unpremultiplied(color: NDArray[Any], alpha: NDArray[Any]) -> NDArray[Any]:
     return np.rint(straight).astype(color.dtype)
 
 
+class Unfilled:
+    """Mark, in `Frame.side`, a frame whose colours stay as they are where its alpha is 0."""
+
+
 def fill_transparent(frame: Frame) -> Samples:
     """Return the samples of a decoded frame, with `extend_colors` if it has alpha."""
-    return frame.samples if frame.alpha is None else extend_colors(frame.image, frame.alpha)
+    is_filled = frame.alpha is not None and Unfilled not in frame.side
+    return extend_colors(frame.image, frame.alpha) if is_filled else frame.samples

@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
 
-from osediff_video.images import png, tiff
+from osediff_video.images import dpx, exr, png, tiff
 from osediff_video.images.jpeg_metadata import insert_segments
 from osediff_video.images.metadata import JPEG, TIFF, Metadata
 from osediff_video.images.multi_picture import joined
@@ -15,7 +15,7 @@ from osediff_video.images.png_metadata import make_chunks
 from osediff_video.images.sampling import Sampling, choose_quality
 from osediff_video.metadata.exif import ORIENTATION, add_resolution, pack_exif, parse_exif
 
-SIXTEEN_BIT = {".png", ".tif", ".tiff"}
+SIXTEEN_BIT = {".png", ".tif", ".tiff", ".dpx", ".exr"}
 
 
 def encode(
@@ -25,6 +25,12 @@ def encode(
     suffix = suffix.lower()
     if pixels.dtype == np.uint16 and suffix not in SIXTEEN_BIT:
         raise ValueError(f"a 16-bit image needs one of {' '.join(sorted(SIXTEEN_BIT))}")
+    if suffix == ".dpx":
+        assert not isinstance(metadata.header, exr.ExrHeader)
+        return dpx.encode(pixels, metadata.header)
+    if suffix == ".exr":
+        assert isinstance(metadata.header, exr.ExrHeader)
+        return exr.encode(pixels, metadata.header)
     if suffix in TIFF:
         return tiff.encode(pixels, icc=icc, exif=exif, metadata=metadata)
     if suffix == ".png":

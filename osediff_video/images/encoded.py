@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from image_core.errors import OutputError
-from osediff_video.images import png
+from osediff_video.images import dpx, exr, png
 from osediff_video.images.decode import decode, first_line
 from osediff_video.images.image_file import ImageFile, encode_image, reporting_damage, wrap_decoded
 from osediff_video.images.pixel_limit import read_without_pixel_limit
@@ -15,6 +15,8 @@ SUFFIXES: dict[bytes | tuple[bytes, ...], str] = {
     b"RIFF": ".webp",
     b"BM": ".bmp",
     SIGNATURES: ".tif",
+    dpx.SIGNATURES: ".dpx",
+    exr.SIGNATURE: ".exr",
 }
 """The formats that can be written, by the first bytes of a file."""
 

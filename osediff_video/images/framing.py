@@ -27,7 +27,10 @@ def rotate_image(file: ImageFile, turn: Orientation) -> ImageFile:
     attached, xmp = turn_gain_map(metadata.attached, xmp, turn)
     dpi = metadata.dpi[::-1] if metadata.dpi and turn.transpose else metadata.dpi
     alpha = None if file.alpha is None else turn(file.alpha)
-    metadata = replace(metadata, xmp=xmp, attached=attached, dpi=dpi)
+    header = metadata.header and metadata.header.reframe((height, width) if turn.transpose else (width, height))
+    if header and turn.transpose:
+        header = header.with_aspect(1 / header.aspect)
+    metadata = replace(metadata, xmp=xmp, attached=attached, dpi=dpi, header=header)
     return replace(file, image=turn(file.image), alpha=alpha, metadata=metadata)
 
 
@@ -41,7 +44,8 @@ def crop_image(file: ImageFile, window: Window | None) -> ImageFile:
     xmp = xmp and remove_editor_crop(xmp)
     attached, xmp = change_gain_map(file.metadata.attached, xmp, partial(cut_same_part, window))
     alpha = None if file.alpha is None else window.margins(file.alpha)
-    metadata = replace(file.metadata, xmp=xmp, attached=attached)
+    header = file.metadata.header and file.metadata.header.reframe(window.size)
+    metadata = replace(file.metadata, xmp=xmp, attached=attached, header=header)
     return replace(file, image=window.margins(file.image), alpha=alpha, metadata=metadata, notes=file.notes + notes)
 
 

@@ -16,14 +16,14 @@ from numpy.typing import NDArray
 from image_core.arrays.expression import sum_weighted
 from image_core.arrays.placement import split_channels, stack
 from image_core.errors import ImageError, OutputError, ReadError
-from image_core.images import get_white, resize_bicubic, to_eight_bit
+from image_core.images import get_white, resize_bicubic, to_eight_bit, with_depth
 from image_core.storage.files import flush_to_disk
 from image_core.storage.parts import name_part
 from image_core.storage.permissions import restrict
 from image_core.storage.reading import retry_read
 from osediff_video.files.placing import put_in_place
 from osediff_video.files.suffixes import RAW_IMAGES, is_video
-from osediff_video.images import profiles
+from osediff_video.images import exr, profiles, scene_linear
 from osediff_video.images.conversion import (
     Background,
     choose_background,
@@ -37,7 +37,7 @@ from osediff_video.images.decoded import Decoded
 from osediff_video.images.edges import cut_visible_part, extend_colors
 from osediff_video.images.encode import SIXTEEN_BIT, encode
 from osediff_video.images.hdr_stills import SRGB_TAGS, is_like_srgb, parse_color, tag_color, to_full_range
-from osediff_video.images.metadata import JPEG, TIFF, XMP_ROOM, Metadata, describe_losses
+from osediff_video.images.metadata import BARE, JPEG, TIFF, XMP_ROOM, Metadata, describe_losses
 from osediff_video.images.pages import append_pages, flatten_exif
 from osediff_video.images.phone import MOVING_PART, NOTHING, without_claims
 from osediff_video.images.pixel_limit import read_without_pixel_limit
@@ -49,6 +49,7 @@ from osediff_video.types import ColorTags, ImageArray, Plane
 
 OPAQUE = (*JPEG, ".bmp")
 """Formats without transparency: a BMP has bits for it that hardly a program reads."""
+CLIPPED = "linear light becomes sRGB, and highlights above 1 are clipped; write .exr to keep them"
 NO_GREY = (".webp", ".avif")
 
 
@@ -56,7 +57,7 @@ NO_GREY = (".webp", ".avif")
 class ImageFile:
     """Hold an image and what its file says of it.
 
-    image: (H, W, 3) RGB, uint8 or uint16.
+    image: (H, W, 3) RGB, uint8 or uint16; of an EXR, the code values of `scene_linear`.
     alpha: (H, W) of the same dtype, or None.
     icc, exif: as they stood in the file, with an upright orientation.
     is_grey: the file has one channel for colour, and so has the result; those of `image` are then alike.
@@ -86,6 +87,15 @@ class ImageFile:
         return SRGB_TAGS if tags is None or (self.icc and not tags.is_hdr) else tags
 
     @property
+    def is_linear(self) -> bool:
+        return isinstance(self.metadata.header, exr.ExrHeader)
+
+    @property
+    def transparency(self) -> Plane | None:
+        """Return the alpha that hides colours. That of an EXR is premultiplied, and that of a DPX may mark dirt."""
+        return None if self.metadata.header else self.alpha
+
+    @property
     def flattened(self) -> ImageArray:
         """Return the image for display: tone-mapped, and on a background."""
         return flatten_picture(self.convert_colors().image, self.alpha)
@@ -93,12 +103,12 @@ class ImageFile:
     @property
     def model_input(self) -> ImageArray:
         """Return the image with its colours extended under what is transparent, so that none bleed out from there."""
-        return extend_colors(self.image, self.alpha)
+        return extend_colors(self.image, self.transparency)
 
     @property
     def visible_part(self) -> ImageArray | None:
         """Return the part on which damage is estimated, since extended colours have no noise; None for all."""
-        return cut_visible_part(self.image, self.alpha)
+        return cut_visible_part(self.image, self.transparency)
 
     def with_image(self, image: ImageArray, alpha: Plane | None = None) -> ImageFile:
         """Return the same file around a larger image; resolution and stated sizes grow. alpha: None is bicubic."""
@@ -112,13 +122,26 @@ class ImageFile:
 
     def in_srgb(self) -> ImageFile:
         """Return the image converted to sRGB, without a profile, for what can carry none."""
+        if isinstance(header := self.metadata.header, exr.ExrHeader):
+            shown = scene_linear.to_srgb(self.image, self.alpha, header.primaries)
+            return replace(self, image=shown, metadata=replace(self.metadata, header=None))
         if self.icc is None:
             return self
         image = profiles.to_srgb(self.image, self.icc)
         return replace(self, image=image, icc=None, metadata=replace(self.metadata, colors=()))
 
+    def in_linear_light(self) -> ImageFile:
+        """Return an image in sRGB as an EXR holds it."""
+        height, width = self.image.shape[:2]
+        header = exr.create_header((width, height), (1 if self.is_grey else 3) + (self.alpha is not None))
+        image = scene_linear.from_srgb(self.image, self.alpha)
+        alpha = None if self.alpha is None else cast(Plane, with_depth(self.alpha, np.uint16))
+        return replace(self, image=image, alpha=alpha, metadata=replace(self.metadata, header=header))
+
     def convert_colors(self) -> ImageFile:
         """Return the image in sRGB and full range, for a format without colour tags."""
+        if self.is_linear:
+            return self.in_srgb()
         color = self.color
         image = self.image if color.full_range else to_full_range(self.image)
         if is_like_srgb(color):
@@ -130,7 +153,11 @@ class ImageFile:
         """Return the image with the colours and the transparency that a format holds, and notes."""
         result = self
         notes = []
-        if suffix != ".png":
+        if self.is_linear:
+            if suffix != ".exr":
+                result = self.in_srgb()
+                notes.append(CLIPPED)
+        elif suffix != ".png":
             result = self.convert_colors()
             notes += [note] if (note := describe_colors(self.color, suffix)) else []
         if (alpha := result.alpha) is not None and suffix in OPAQUE:
@@ -152,11 +179,12 @@ class ImageFile:
         suffix = suffix.lower()
         result, lost = self.convert(suffix, background)
         # 16-bit grey with alpha in a TIFF is read by hardly a program
-        rare = suffix in TIFF and result.alpha is not None and result.image.dtype == np.uint16
+        rare = result.alpha is not None and (suffix == ".dpx" or (suffix in TIFF and result.image.dtype == np.uint16))
         if result.is_grey and (suffix in NO_GREY or rare):
             result = replace(result.in_srgb(), is_grey=False)
-        if result.icc is not None and suffix == ".bmp":
-            lost += [] if profiles.is_srgb(result.icc) else ["colours are converted to sRGB, .bmp holds no profile"]
+        if result.icc is not None and suffix in BARE:
+            if not profiles.is_srgb(result.icc):
+                lost.append(f"colours are converted to sRGB, {suffix} holds no profile")
             result = result.in_srgb()
         if result.image.dtype == np.uint16 and suffix not in SIXTEEN_BIT:
             alpha = None if result.alpha is None else to_eight_bit(result.alpha)
@@ -170,7 +198,9 @@ class ImageFile:
                 lost.append(f"left out: {', '.join(names)}{'; a .jpg takes it over' if attached.data else ''}")
         metadata, unheld = result.metadata.fit(suffix)
         result = replace(result, metadata=metadata)
-        if result.exif and suffix == ".bmp":
+        if suffix == ".exr" and not result.is_linear:
+            result = result.in_linear_light()
+        if result.exif and suffix in BARE:
             result = replace(result, exif=None)
             unheld.insert(0, ("date, place and camera data (EXIF)", ".png"))
         elif result.exif and suffix in JPEG and len(result.exif.removeprefix(HEADER)) > JPEG_ROOM:
@@ -193,7 +223,7 @@ def redraw_exif(exif: bytes, image: ImageArray, factors: tuple[float, float]) ->
 
 
 def read_image(path: Path, *, was_readable: bool = False) -> ImageFile:
-    """Read any image PIL knows, by its content; PNG, TIFF, PGM and PPM keep 16 bits. Raises ImageError.
+    """Read any image PIL knows, and DPX and EXR, by its content; deep ones get 16 bits. Raises ImageError.
 
     was_readable: a file that is gone is waited for, as on a disk that reconnects.
     """
@@ -287,7 +317,7 @@ def encode_image(image: ImageFile, suffix: str) -> bytes:
 
 def written_metadata(image: ImageFile, suffix: str) -> Metadata:
     """Return what is written besides pixels, profile and EXIF, with the record of what was done."""
-    if image.record is None or suffix.lower() == ".bmp":
+    if image.record is None or suffix.lower() in BARE:
         return image.metadata
     xmp = with_record(image.metadata.xmp, image.record)
     if suffix.lower() in JPEG and len(xmp) > XMP_ROOM:

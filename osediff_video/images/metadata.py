@@ -2,6 +2,9 @@
 
 from dataclasses import dataclass, replace
 
+from osediff_video.files.suffixes import CINEMA_IMAGES
+from osediff_video.images.dpx import DpxHeader
+from osediff_video.images.exr import ExrHeader
 from osediff_video.images.phone import NOTHING, Attached
 from osediff_video.images.png import Chunk
 from osediff_video.metadata import photoshop
@@ -10,6 +13,8 @@ from osediff_video.metadata.xmp import Names, strip_padding
 from osediff_video.metadata.xmp_geometry import resize_xmp
 
 JPEG, TIFF = (".jpg", ".jpeg"), (".tif", ".tiff")
+BARE = (".bmp", *CINEMA_IMAGES)
+"""Formats without a colour profile, EXIF and XMP."""
 TEXTS = (b"tEXt", b"zTXt", b"iTXt")
 ORDINARY_COLORS = {b"gAMA": (45455, 45454), b"cICP": (0x010D0001,)}
 """Values that mean sRGB, which need not be named when they go."""
@@ -24,6 +29,8 @@ APP0, COMMENT = 0xE0, 0xFE
 
 Segment = tuple[int, bytes]
 """The marker and the content of a JPEG segment."""
+
+CinemaHeader = DpxHeader | ExrHeader
 
 Loss = tuple[str, str]
 """What is lost, and the suffix of a format that would keep it, if any."""
@@ -43,6 +50,8 @@ class Metadata:
     iptc: IPTC-IIM records, with captions and keywords.
     resources: Photoshop's, which may hold the same records.
     segments: the further segments of a JPEG, such as extended XMP.
+    header: of a DPX or an EXR.
+    is_uncompressed: a TIFF is written so, as editors need it for playback.
     """
 
     dpi: tuple[float, float] | None = None
@@ -55,6 +64,8 @@ class Metadata:
     iptc: bytes | None = None
     resources: tuple[Resource, ...] = ()
     segments: tuple[Segment, ...] = ()
+    header: CinemaHeader | None = None
+    is_uncompressed: bool = False
 
     def resize(self, size: tuple[int, int], factors: tuple[float, float]) -> Metadata:
         """Return it for a new width and height; the size on paper stays. factors: across and down."""
@@ -63,6 +74,7 @@ class Metadata:
             dpi=self.dpi and (self.dpi[0] * factors[0], self.dpi[1] * factors[1]),
             xmp=self.xmp and resize_xmp(self.xmp, size, factors),
             resources=tuple(photoshop.scale_resolution(resource, *factors) for resource in self.resources),
+            header=self.header and resize_header(self.header, size, factors),
         )
 
     def pack_resources(self) -> bytes:
@@ -75,10 +87,24 @@ class Metadata:
         """Return what a file with this suffix can hold, and what is lost."""
         result = self
         lost = [(name, "") for name in self.others]
-        for step in (fit_png_chunks, fit_segments, fit_xmp, fit_iptc, fit_comment):
+        for step in (fit_header, fit_png_chunks, fit_segments, fit_xmp, fit_iptc, fit_comment):
             result, more = step(result, suffix)
             lost += more
         return result, lost
+
+
+def resize_header(header: CinemaHeader, size: tuple[int, int], factors: tuple[float, float]) -> CinemaHeader:
+    """Return it for a new width and height. A stretch beyond rounding changes the pixel aspect ratio."""
+    stretch = factors[0] / factors[1]
+    is_stretched = abs(stretch - 1) > 1 / size[0] + 1 / size[1]
+    return (header.with_aspect(header.aspect / stretch) if is_stretched else header).resize(size)
+
+
+def fit_header(metadata: Metadata, suffix: str) -> tuple[Metadata, list[Loss]]:
+    header = metadata.header
+    if header is None or header.suffix == suffix:
+        return metadata, []
+    return replace(metadata, header=None), [(header.content, header.suffix)]
 
 
 def fit_png_chunks(metadata: Metadata, suffix: str) -> tuple[Metadata, list[Loss]]:
@@ -111,7 +137,7 @@ def name_segment(marker: int, content: bytes) -> str:
 def fit_xmp(metadata: Metadata, suffix: str) -> tuple[Metadata, list[Loss]]:
     if not metadata.xmp:
         return metadata, []
-    if suffix == ".bmp":
+    if suffix in BARE:
         return replace(metadata, xmp=None), [("captions, ratings and keywords (XMP)", ".png")]
     if suffix not in JPEG or len(metadata.xmp) <= XMP_ROOM:
         return metadata, []

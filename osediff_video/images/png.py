@@ -75,5 +75,5 @@ def encode_deep(pixels: NDArray[Any]) -> bytes:
     filtered[0, 1:] = rows[0]
     filtered[1:, 1:] = rows[1:] - rows[:-1]
     header = struct.pack(">IIBBBBB", width, height, 16, COLOR_TYPES[channels], 0, 0, 0)
-    body = zlib.compress(filtered.tobytes(), 6)
+    body = zlib.compress(filtered.data, 1)  # 16 bits are too noisy to repay a long search
     return SIGNATURE + pack(b"IHDR", header) + pack(b"IDAT", body) + pack(b"IEND", b"")

@@ -19,9 +19,11 @@ from osediff_video.color.correction import NO_CORRECTION, apply_correction, choo
 from osediff_video.color.curves import HARDLY, apply_curves
 from osediff_video.color.fading import find_obstacle, fit_curves, sample_tones
 from osediff_video.color.lighting import measure_correction
+from osediff_video.images import exr
 from osediff_video.images.alpha import upscale_alpha
 from osediff_video.images.edges import hides_picture
 from osediff_video.images.grey import keep_grey
+from osediff_video.images.highlights import keep_highlights
 from osediff_video.images.image_file import ImageFile
 from osediff_video.images.parts import upscale_in_parts
 from osediff_video.images.record import Record, describe
@@ -38,6 +40,8 @@ RESULT_BYTES = 8
 
 def check_size_fits(target: Path, size: Size) -> None:
     """Refuse a result of this size that its format or memory cannot hold, before the work. Raises OutputError."""
+    if target.suffix.lower() == ".exr":
+        exr.check_writable(target)
     longest = max(size)
     limit = LONGEST_SIDE_PX.get(target.suffix.lower(), longest)
     if longest > limit:
@@ -54,6 +58,8 @@ def check_size_fits(target: Path, size: Size) -> None:
 
 def check_nothing_is_lost(file: ImageFile, target: Path, as_published: bool = False) -> None:
     """Refuse an image of which the result would lack something, before the work. Raises OutputError."""
+    if target.suffix.lower() == ".exr":
+        exr.check_writable(target)
     lost = [note for note in file.notes if not isinstance(note, Remark)]
     lost += list_published_losses(file) if as_published else file.fitted(target.suffix)[1]
     if lost:
@@ -80,20 +86,24 @@ def restore_file(
     """
     try:
         if wish is not None:
-            return published_file(upscaler, file, wish)
+            return published_file(upscaler, file.in_srgb() if file.is_linear else file, wish)
         upscaler = upscaler.for_factor(factor_between(file.image.shape, size)).with_damage_sample(file.visible_part)
         options = upscaler.options
 
         def upscale(image: ImageArray) -> tuple[ImageArray, list[str]]:
             source, notes = correct_image(image, options, file.alpha)
-            upscaled = filter_image(source, upscale_in_parts(upscaler, source, size, device), stages)
+            upscaled = upscale_in_parts(upscaler, source, size, device)
+            if file.is_linear:
+                upscaled = keep_highlights(source, to_host(upscaled))
+            upscaled = filter_image(source, upscaled, stages)
             return upscaled if file.is_grey else keep_grey(source, upscaled), notes  # grey is written as one channel
 
         upscaled, notes = upscale(file.model_input)
         alpha = None
         if file.alpha is not None:
             alpha = upscale_alpha(upscaler, file.alpha, (len(upscaled), upscaled.shape[1]))
-            if hides_picture(file.image, file.alpha):  # what is visible still gets no fringe from it
+            # what is visible still gets no fringe from it
+            if file.transparency is not None and hides_picture(file.image, file.alpha):
                 is_visible = alpha[..., None] > 0
                 upscaled = np.where(is_visible, to_host(upscaled), to_host(upscale(file.image)[0]))
         result = file.with_image(move(upscaled, device), alpha)

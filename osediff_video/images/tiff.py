@@ -12,6 +12,7 @@ from osediff_video.metadata.tiff_block import BYTE, LONG, SHORT, UNDEFINED, Fiel
 
 BLACK_IS_ZERO, RGB = 1, 2
 DEFLATE, HORIZONTAL_DIFFERENCE, STRAIGHT_ALPHA = 8, 2, 2
+UNCOMPRESSED = 1
 LARGEST_BYTES = 2**32 - 2**20
 """What the 32-bit offsets of a TIFF reach, less room for its tags."""
 
@@ -28,11 +29,14 @@ def encode(
     height, width, channels = pixels.shape
     file = parse_exif(exif)
     add_resolution(file, metadata.dpi)
-    strip = zlib.compress(differences(pixels).astype(pixels.dtype.newbyteorder(file.order)).tobytes(), 6)
+    stored = pixels if metadata.is_uncompressed else differences(pixels)
+    strip = stored.astype(pixels.dtype.newbyteorder(file.order), copy=False).tobytes()
+    if not metadata.is_uncompressed:
+        strip = zlib.compress(strip, 6 if pixels.itemsize == 1 else 1)  # 16 bits are too noisy to repay a long search
     if len(file.data) + len(strip) > LARGEST_BYTES:
         raise ValueError("a TIFF ends at 4 GB; write .png")
-    shorts = {259: DEFLATE, 262: RGB if channels > 2 else BLACK_IS_ZERO, 277: channels, 284: 1}
-    shorts[317] = HORIZONTAL_DIFFERENCE
+    shorts = {262: RGB if channels > 2 else BLACK_IS_ZERO, 277: channels, 284: 1}
+    shorts |= {259: UNCOMPRESSED} if metadata.is_uncompressed else {259: DEFLATE, 317: HORIZONTAL_DIFFERENCE}
     if channels in (2, 4):
         shorts[338] = STRAIGHT_ALPHA
     longs = {256: width, 257: height, 278: height, 279: len(strip)}

@@ -81,7 +81,11 @@ def read_plane(file: TiffBlock, dtype: str, plane: int, planes: int) -> NDArray[
         summed = rows.reshape(len(rows), -1, channels).cumsum(axis=1, dtype=np.uint8)
         rows = np.ascontiguousarray(summed.reshape(len(rows), sample_bytes, -1).swapaxes(1, 2))
         order = ">"
-    words = rows.view(f"{order}u{sample_bytes}").reshape(len(rows), tile_width, channels).astype(f"u{sample_bytes}")
+    words = (
+        rows.view(f"{order}u{sample_bytes}")
+        .reshape(len(rows), tile_width, channels)
+        .astype(f"u{sample_bytes}", copy=False)
+    )
     if predictor == DIFFERENCES:
         words = words.cumsum(axis=1, dtype=words.dtype)
     return words.view(dtype).reshape(-1, tiles_across * tile_width, channels)[:, :width]
@@ -97,8 +101,11 @@ def decompress_plane(file: TiffBlock, plane: int, planes: int, row_bytes: int, t
     lengths = file.get_integers("main", lengths_tag)[own]
     if not count or max(offsets) >= len(file.data) or sum(lengths) > len(file.data):
         raise ValueError("the TIFF is cut off or damaged")
+    parts = [file.data[start : start + size] for start, size in zip(offsets[own], lengths, strict=True)]
+    if not is_tiled and file.get_integer("main", COMPRESSION, 1) == file.get_integer("main", FILL_ORDER, 1) == 1:
+        return np.frombuffer(b"".join(parts), np.uint8, row_bytes * file.get_integer("main", HEIGHT))
     grey = create_block("<")
-    starts = [grey.append(file.data[start : start + size]) for start, size in zip(offsets[own], lengths, strict=True)]
+    starts = [grey.append(part) for part in parts]
     values = {WIDTH: row_bytes * tiles_across, BITS: 8, PHOTOMETRIC: BLACK_IS_ZERO}
     values |= {TILE_WIDTH: row_bytes} if is_tiled else {}
     for tag in (HEIGHT, COMPRESSION, FILL_ORDER, TILE_HEIGHT if is_tiled else ROWS_PER_STRIP):

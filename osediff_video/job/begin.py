@@ -16,7 +16,7 @@ from osediff_video.planning.plan import VideoPlan, plan_video
 from osediff_video.planning.room import check_file_size
 from osediff_video.sources.identity import is_unchanged
 
-SHAPING = {"deinterlace", "auto_size", "aspect"}
+SHAPING = {"deinterlace", "auto_size", "aspect", "keep_names"}
 """Options that the plan needs, and for which a job may have had another default or another value of its preset."""
 
 DETECTING = ("deinterlace", "crop", "start_s", "end_s")
@@ -26,8 +26,8 @@ DETECTING = ("deinterlace", "crop", "start_s", "end_s")
 def check_order(order: Order, creates_folder: bool = False) -> None:
     """Refuse a target as `check_target` does, except one that may be the finished result of the same order."""
     replaceable = order.overwrite or find_earlier(order) is not None
-    order, kept = resolve_frame_names(order)
-    check_target(order.source, order.target, replaceable, order.encoding.frames, creates_folder, kept)
+    order, names = resolve_frame_names(order)
+    check_target(order.source, order.target, replaceable, order.encoding.frames, creates_folder, names.replaceable)
 
 
 def plan_run(

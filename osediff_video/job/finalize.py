@@ -48,7 +48,6 @@ from osediff_video.media.writing.side_files import extract_captions, extract_str
 from osediff_video.planning.plan import VideoPlan, list_guards
 from osediff_video.sources.comparison import Comparison
 from osediff_video.sources.identity import files_of
-from osediff_video.sources.sampling import find_sampling
 from osediff_video.types import Faults, Jump, number_of
 
 SIDE_FOLDER = "beside"
@@ -182,7 +181,7 @@ def export_images(
         encoder = replace(plan.encoder, time_base=track.time_base)
         export_gif(folder, track.segments, encoder, part, with_record(gif_tags(plan.path), made), progress)
     else:
-        export_folder(folder, segments, plan.encoder, part, plan.kept_names, find_sampling(plan.info), progress)
+        export_folder(folder, segments, plan.encoder, part, plan.kept_names, progress)
 
 
 def assembly_of(plan: VideoPlan, track: Track, cut: Cut, jumps: tuple[Jump, ...], made: str | None) -> Assembly:
@@ -321,7 +320,7 @@ def rename_to_target(
             notes=[*plan.notes, *notes],
             complete=complete,
             names=plan.encoder.frames,
-            kept_names=plan.kept_names,
+            kept_names=plan.replaceable_names,
             companions=companions,
         )
     except OutputError as error:

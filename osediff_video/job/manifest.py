@@ -30,7 +30,7 @@ from osediff_video.stage import Stage
 if TYPE_CHECKING:
     from image_core.upscalers.interface import Upscaler
 
-UNDECISIVE = {"notes", "losses", "siting", "source_color", "background"}
+UNDECISIVE = {"notes", "losses", "siting", "source_color", "background", "template"}
 UNDECISIVE |= {spec.name for spec in option_specs() if not spec.recorded}
 """Settings that say what is reported, follow from others, or are recorded as `computation` or with the model."""
 
@@ -224,7 +224,7 @@ def build_manifest(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
     is_automatic = plan.options.temporal == "auto"
     plan = resolve_temporal(plan, upscaler)
     images, video = asdict(upscaler.options), asdict(plan.options)
-    encoder = asdict(encoder_for_device(plan, upscaler.is_on_gpu))
+    encoder = asdict(replace(encoder_for_device(plan, upscaler.is_on_gpu), template=None))
     values = {**images, **video, **encoder, "model": upscaler.identity, "segment_frames": plan.segment_frames}
     values["flow"] = str(locate_raft(values["flow"]))
     for name in ("cuts", "flow", "shots", "faces"):  # what a file says counts, not its name

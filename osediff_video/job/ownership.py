@@ -13,7 +13,7 @@ from image_core.storage.permissions import create_folder, reset_windows_acl, res
 from osediff_video.files.system_files import is_litter
 
 OUR_NAME = re.compile(
-    r"manifest\.json(\.part)?|(\d+-\d+\.)?lock|(prompts|survey|damaged)\.json|tones\.npy|\d{5,}\.(json|mkv)(\.part)?"
+    r"manifest\.json(\.part)?|(\d+-\d+\.)?lock|(prompts|survey|damaged)\.json|tones\.npy|\d{5,}\.(json|mkv|frames)(\.part)?"
     r"|beside|result(\.\w+)?|\.osediff-[0-9a-f]{16}(\.\w+)?"
 )
 """Names of everything that a job writes."""

@@ -57,4 +57,4 @@ def read_record(folder: Path, sources: Sequence[Path] = (), now: Manifest | None
 def parse_detected(values: Mapping[str, Any]) -> Detected:
     deinterlacer = values["deinterlacer"] and Deinterlacer(**values["deinterlacer"])
     window = values["window"] and Window(**values["window"] | {"margins": Crop(**values["window"]["margins"])})
-    return Detected(deinterlacer, window, values.get("samples_size", False), values.get("starts_on_screen", False))
+    return Detected(**{**values, "deinterlacer": deinterlacer, "window": window})

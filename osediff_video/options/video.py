@@ -242,10 +242,11 @@ class VideoOptions(RemembersArguments):
         "copy", help="Audio: copy keeps it wherever the container can hold it; aac converts it for any TV or browser.",
         label="Audio format", group=ENCODING, rare=True, commands=(*WRITE_FILES, "probe"), recorded=False,
     )
-    keep_names: bool = option(
-        False, help="Give the frames of an image sequence the names and the format of their sources. A pattern as "
-        "output sets another format.", group=OUTPUT, rare=True, web=False, commands=("upscale", "plan"),
-        in_presets=False,
+    keep_names: bool | None = option(
+        None, help="Give the frames of an image sequence the names and the format of their sources, also of JPEG and "
+        "with a pattern as output. Turn it off to number them from 1.",
+        unset="on; JPEG becomes PNG, a pattern gets their numbers, and new frames are numbered from 1",
+        group=OUTPUT, rare=True, web=False, commands=("upscale", "plan"), in_presets=False, before=False,
     )
     max_zoom: float = option(
         15.0, help="The most that --stabilize zooms in, in percent. Shake that needs more is reduced, not removed.",

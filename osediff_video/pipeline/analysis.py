@@ -10,7 +10,7 @@ from typing import NamedTuple
 from image_core.options.controls import Controls
 from osediff_video.color.correction import Correction
 from osediff_video.color.curves import Curves
-from osediff_video.images.edges import fill_transparent
+from osediff_video.images.edges import Unfilled, fill_transparent
 from osediff_video.pipeline.damage_tracker import DamageTracker
 from osediff_video.pipeline.fading import FadingTracker
 from osediff_video.pipeline.light import LightTracker
@@ -57,6 +57,7 @@ class Analysis:
     damage: DamageTracker | None = None
     known: Mapping[int, Marks] | None = None
     fading: FadingTracker | None = None
+    fills_transparent: bool = True
     light: LightTracker | None = None
 
     @property
@@ -83,7 +84,7 @@ class Analysis:
         begin = 0 if scenes.needs_whole_video else begin
         decoded = bookmarks.frames(plan.source, begin, bookmark)
         decoded = clock.arriving(decoded, plan.info.time_base) if clock else decoded
-        with closing(prefetch_frames(prepare_frames(decoded, begin), plan)) as frames:
+        with closing(prefetch_frames(prepare_frames(decoded, begin, self.fills_transparent), plan)) as frames:
             if self.known is not None:
                 for frame in islice(frames, first - begin, None):
                     yield self.known[frame.index].mark_frame(frame)
@@ -101,12 +102,12 @@ class Analysis:
             yield from self.light.mark_frames(marked) if self.light else marked
 
 
-def prepare_frames(frames: Generator[Frame], begin: int) -> Iterator[Frame]:
+def prepare_frames(frames: Generator[Frame], begin: int, fills_transparent: bool) -> Iterator[Frame]:
     """Number the frames, and fill transparent pixels with the nearest visible colours, so that no others bleed in."""
     with closing(frames):
         for index, frame in enumerate(frames, begin):
-            pixels = fill_transparent(frame)
-            yield replace(frame, pixels=pixels, index=index)
+            marked = frame if fills_transparent else frame.with_side(Unfilled())
+            yield replace(marked, pixels=fill_transparent(marked), index=index)
 
 
 def prefetch_frames(frames: Iterable[Frame], plan: VideoPlan) -> Generator[Frame]:

@@ -29,6 +29,7 @@ from osediff_video.media.writing.room import check_room
 from osediff_video.media.writing.stdout import MUXER
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions, torch_settings
+from osediff_video.planning.frame_template import list_frame_losses, plan_template
 from osediff_video.planning.kept_names import resolve_frame_names
 from osediff_video.planning.order import Order, Split
 from osediff_video.planning.other_streams import plan_other_streams, with_window
@@ -65,11 +66,12 @@ class VideoPlan:
     stages: the user's own, which follow the model.
     model_size: height and width of the model's result, where a later stage changes the size.
     recording: what a camcorder's stream says about when and where it was made.
-    kept_names: with `--keep-names`, the name of the result of each frame in the source's folder.
+    kept_names: the name of the result of each frame in the source's folder; empty if they are numbered from 1.
+    replaceable_names: those that an earlier result of the source may have.
     scale, split: as they were asked for.
     is_private: the result and the unfinished work are closed to those who cannot read the source.
     copies_companions: the subtitles and other files beside the source follow it.
-    starts_on_screen: as in `Detected`.
+    starts_on_screen, keeps_profile: as in `Detected`.
     """
 
     source: Source
@@ -89,11 +91,13 @@ class VideoPlan:
     model_size: tuple[int, int] | None = None
     recording: Recording = NO_RECORDING
     kept_names: tuple[str, ...] = ()
+    replaceable_names: tuple[str, ...] = ()
     scale: float = 1
     split: Split | None = None
     is_private: bool = False
     copies_companions: bool = True
     starts_on_screen: bool = True
+    keeps_profile: bool = True
     waits: Waits = Waits()  # noqa: RUF009 - frozen
 
     @property
@@ -169,7 +173,7 @@ class VideoPlan:
 def get_detected(plan: VideoPlan) -> Detected:
     """Return how the source of a plan is deinterlaced and cropped."""
     deinterlacer = getattr(plan.source, "deinterlace", None)
-    return Detected(deinterlacer, plan.info.window, samples_size=True, starts_on_screen=plan.starts_on_screen)
+    return Detected(deinterlacer, plan.info.window, True, plan.starts_on_screen, plan.keeps_profile)
 
 
 def deciding_factor(plan: VideoPlan) -> float:
@@ -186,27 +190,28 @@ def plan_video(order: Order, *, room: bool = True, creates_folder: bool = False,
     room: the whole result has to fit on the disk. creates_folder: as in `check_target`.
     thorough: find every change of a transport stream's tables, as a job must; otherwise a large one is sampled.
     """
-    order, kept = resolve_frame_names(order)
-    check_target(order.source, order.target, order.overwrite, order.encoding.frames, creates_folder, kept)
+    order, names = resolve_frame_names(order)
+    check_target(order.source, order.target, order.overwrite, order.encoding.frames, creates_folder, names.replaceable)
     for flag in torch_settings(order.options):
         require_torch(flag, "leave it out")
     if thorough:
         find_programme(order.source, thorough=True)
-    order, opened, notes = open_for_target(order)
-    if order.options.keep_names and not kept:
+    order, opened, notes = open_for_target(order, names.suffix)
+    if order.options.keep_names and not names.kept:
         notes.append("--keep-names: without effect, it is for an image sequence that is written as one")
     plan = plan_opened(opened, order, [*notes, *describe_rate(opened.info, order)], room=room)
-    if kept and (plan.is_retimed or plan.encoder.time_base != plan.info.time_base):
+    is_retimed = plan.is_retimed or plan.encoder.time_base != plan.info.time_base
+    if names.kept and is_retimed and order.options.keep_names:
         raise OutputError(f"{order.source}: --keep-names has no names for new frames; leave it out, or keep the rate")
-    return replace(plan, kept_names=tuple(kept))
+    return replace(plan, kept_names=() if is_retimed else names.kept, replaceable_names=names.replaceable)
 
 
-def open_for_target(order: Order) -> tuple[Order, Source, list[str]]:
+def open_for_target(order: Order, frame_suffix: str | None) -> tuple[Order, Source, list[str]]:
     """Open the source, upright if the target cannot hold its rotation, and return the order as it then is."""
     if not order.options.keep_rotation or get_suffix(order) in HOLD_ROTATION:
-        return order, *open_source(order.source, order.options, detected=order.detected)
+        return order, *open_source(order.source, order.options, detected=order.detected, frame_suffix=frame_suffix)
     upright = replace(order, options=replace(order.options, keep_rotation=False))
-    opened, notes = open_source(order.source, upright.options, detected=order.detected)
+    opened, notes = open_source(order.source, upright.options, detected=order.detected, frame_suffix=frame_suffix)
     notes.append("--keep-rotation: without effect, this output has no rotation tag; its frames are upright")
     return order if opened.info.orientation == UPRIGHT else upright, opened, notes
 
@@ -236,7 +241,7 @@ def plan_opened(
 
     Raises MediaError or OutputError.
     """
-    order, _ = resolve_frame_names(order)
+    order, names = resolve_frame_names(order)
     source, target, encoding, options = order.source, order.target, order.encoding, order.options
     info, notes = opened.info, list(notes)
     size = video_size(info, order)
@@ -248,7 +253,11 @@ def plan_opened(
     if options.realtime:
         raise OutputError(f"{target}: a file can wait; --realtime is for standard output (--output -): leave it out")
     output, height, width = after_stages(info, order, *size)
-    encoder = choose_encoder(output, width, height, encoding, suffix, CONTAINERS.get(suffix))
+    encoder = choose_encoder(
+        output, width, height, replace(encoding, frames=names.pattern), suffix, CONTAINERS.get(suffix)
+    )
+    if not suffix:
+        encoder = replace(encoder, template=plan_template(opened, order, output))
     encoder = plan_background(encoder, opened, suffix)
     notes += encoder.notes
     streams: list[StreamPlan] = []
@@ -270,7 +279,7 @@ def plan_opened(
         streams = [with_window(stream, info) for stream in streams]
     unheld = list_animation_losses(info) if source.is_file() else []
     notes += unheld
-    lost = [*(str(stream) for stream in streams if stream.lossy), *encoder.losses, *unheld]
+    lost = [*(str(stream) for stream in streams if stream.lossy), *encoder.losses, *unheld, *list_frame_losses(opened)]
     if options.strict and lost:
         raise OutputError(f"{target}: with --strict nothing may be lost, but {'; '.join(lost)}")
     if room:
@@ -297,6 +306,7 @@ def plan_opened(
         is_private=order.has_private_result,
         copies_companions=order.copies_companions,
         starts_on_screen=order.detected is None or order.detected.starts_on_screen,
+        keeps_profile=order.detected is None or order.detected.keeps_profile,
     )
 
 
@@ -330,7 +340,7 @@ def plan_pipe(source: Source, order: Order, height: int, width: int, notes: Sequ
     notes += try_encoder(encoder, muxer, encoding)
     unheld = list_animation_losses(source.info) if source.info.path.is_file() else []
     notes += unheld
-    if options.strict and (losses := [*encoder.losses, *unheld]):
+    if options.strict and (losses := [*encoder.losses, *unheld, *list_frame_losses(source)]):
         raise OutputError(f"standard output: with --strict nothing may be lost, but {'; '.join(losses)}")
     plan = VideoPlan(
         source, source.info.path, PIPE, height, width, encoder, (), tuple(notes), options, (source.info.path,)

@@ -11,7 +11,7 @@ from humanize import naturalsize
 from image_core.errors import OutputError
 from image_core.upscalers.interface import Upscaler
 from osediff_video.files.target import find_existing
-from osediff_video.media.writing.frames import count_raw_bytes
+from osediff_video.media.writing.frame_files import count_raw_bytes
 from osediff_video.media.writing.room import (
     LEAST_BYTES_PER_PIXEL,
     available_bytes,
@@ -77,7 +77,7 @@ def warn_of_room(plan: VideoPlan, model: Upscaler | None = None) -> str | None:
         return None
     available = available_bytes(plan.target)
     most = NOISE_BYTES * count_raw_bytes(plan.encoder)
-    if count_sequence_peak(plan.target, total, most, most) <= available:  # no frame needs to be read
+    if count_sequence_peak(plan.target, total, most) <= available:  # no frame needs to be read
         return None
     space = estimate_sequence(plan, model)
     return describe_shortage(plan.target, space.peak_bytes, available) if space else None

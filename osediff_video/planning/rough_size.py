@@ -4,13 +4,11 @@ Videos and images are estimated from constants. Lossless frames differ tenfold b
 is estimated by compressing a few resized source frames.
 """
 
-import io
 import math
 from dataclasses import dataclass
 from pathlib import Path
 from statistics import fmean
 
-import av
 import numpy as np
 
 from image_core.errors import MediaError
@@ -18,12 +16,10 @@ from image_core.images import get_white, resize_bicubic
 from image_core.storage.reading import suppress_damage
 from image_core.upscalers.interface import Size, Upscaler
 from osediff_video.files.suffixes import PIPE
-from osediff_video.media.writing.encoder import Encoder, add_video
-from osediff_video.media.writing.frames import measure_image
+from osediff_video.media.writing.frame_files import encode_file
 from osediff_video.media.writing.room import count_sequence_peak
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.sources.background import read_places
-from osediff_video.sources.sampling import find_sampling
 from osediff_video.stages.grain import AUTO_AMOUNTS
 from osediff_video.types import Frame
 
@@ -83,11 +79,11 @@ def estimate_sequence(plan: VideoPlan, model: Upscaler | None) -> SequenceSpace 
     sizes = []
     with suppress_damage(MediaError):  # the job reports it when it gets there
         for frame in read_places(plan.source, places):
-            sizes.append(compress_frame(plan, imitate_result(plan, frame, noise)))
+            sizes.append(len(encode_file(imitate_result(plan, frame, noise), plan.encoder)))
     if not sizes:
         return None
-    stored, written = map(fmean, zip(*sizes, strict=True))
-    peak = count_sequence_peak(plan.target, total, PEAK_MARGIN * stored, PEAK_MARGIN * written)
+    written = fmean(sizes)
+    peak = count_sequence_peak(plan.target, total, PEAK_MARGIN * written)
     return SequenceSpace(round(total * written), round(peak))
 
 
@@ -109,12 +105,3 @@ def imitate_result(plan: VideoPlan, frame: Frame, noise: float) -> Frame:
     white = get_white(frame.image)
     image = np.rint(noisy.clip(0, 1) * white).astype(frame.image.dtype)
     return Frame(image, 0, 1, alpha)
-
-
-def compress_frame(plan: VideoPlan, frame: Frame) -> tuple[int, int]:
-    """Return the bytes of a frame in a segment, and as an image file."""
-    with av.open(io.BytesIO(), "w", format="matroska") as container:
-        encoder = Encoder(add_video(container, plan.encoder), plan.encoder)
-        packets = encoder.encode(frame) + encoder.flush()
-    written = measure_image(encoder.converted(frame), plan.encoder, find_sampling(plan.info))
-    return sum(packet.size for packet in packets), written

@@ -10,7 +10,10 @@ from image_core.options.upscale import UpscaleOptions
 from image_core.storage.reading import open_input
 from osediff_video.files.suffixes import HOLD_ROTATION
 from osediff_video.options.video import VideoOptions
+from osediff_video.planning.kept_names import resolve_frame_names
+from osediff_video.planning.order import Order
 from osediff_video.shots.shot_list import read_shot_list
+from osediff_video.sources.folder import is_sequence, list_frames
 from osediff_video.sources.open import open_source
 from osediff_video.types import UPRIGHT, ColorTags
 
@@ -48,15 +51,23 @@ def judge_source(
                 yield ImageError(FOR_SDR.format(source=source, flag=flag))
             return
         info = open_source(source, replace(video, deinterlace="off", crop=None, keep_rotation=False))[0].info
-        if info.color.is_hdr:
+        if info.color.is_hdr or is_linear_sequence(source, target, video):
             yield MediaError(FOR_SDR.format(source=source, flag=flag))
         stays_rotated = video.keep_rotation and (target is None or target.suffix.lower() in HOLD_ROTATION)
         if options.faces and stays_rotated and info.orientation != UPRIGHT:
             yield MediaError(f"{source}: --faces needs upright frames; leave out --keep-rotation")
 
 
+def is_linear_sequence(source: Path, target: Path | None, video: VideoOptions) -> bool:
+    """Return whether EXR frames become EXR frames, and so are not converted to sRGB first."""
+    if target is None or not is_sequence(source):
+        return False
+    _, names = resolve_frame_names(Order(source, target, 1, options=video))
+    return names.suffix == ".exr" == list_frames(source)[0].suffix.lower()
+
+
 def is_hdr_image(path: Path) -> bool:
     from osediff_video.images.image_file import read_image  # videos do not need the image formats
 
     with open_input(path) as file:
-        return not file.read(2).startswith(ALWAYS_SDR) and read_image(path).color.is_hdr
+        return not file.read(2).startswith(ALWAYS_SDR) and ((image := read_image(path)).color.is_hdr or image.is_linear)

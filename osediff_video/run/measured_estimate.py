@@ -7,24 +7,17 @@ The sample of a preview is a short job. That of a running job is its finished se
 
 import math
 from collections.abc import Callable, Sequence
-from contextlib import closing, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 from statistics import fmean
 
-import av
-
-from image_core.errors import OseDiffError
 from image_core.upscalers.interface import Upscaler
-from osediff_video.files.suffixes import job_folder
 from osediff_video.media.bitrates import audio_bytes_per_s, read_frame_sizes
-from osediff_video.media.writing.frames import measure_image, stored_frames
 from osediff_video.media.writing.room import available_bytes, count_sequence_peak, peak_bytes, shortage
 from osediff_video.media.writing.segment import Segment
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.run.processes.layout import estimate_speedup
-from osediff_video.sources.sampling import find_sampling
 
 ENOUGH_SHARE, ENOUGH_SEGMENTS = 0.1, 15
 """A tenth of the video, or a minute: the first seconds of a film are titles, which compress to almost nothing."""
@@ -77,8 +70,6 @@ class SizeForecast:
     warn: Callable[[str], None] = lambda _: None
     checked_segments: int = 0
     has_warned: bool = False
-    sampled_segments: int = 0
-    image_shares: list[float] = field(default_factory=list)  # of a frame as a file, by its size in a segment
 
     @cached_property
     def audio_bytes_per_frame(self) -> float:
@@ -103,27 +94,10 @@ class SizeForecast:
             return self.video_bytes(sample, total) if self.plan.encoder.bitrate else None
         stored = extrapolate_frames(self.plan, sample, total)
         if self.plan.is_sequence:
-            return self.sequence_bytes(segments, total, stored / total)
+            self.watch_room(len(segments), count_sequence_peak(self.plan.target, total, stored / total))
+            return round(stored)
         self.watch_room(len(segments), peak_bytes(self.plan.encoder, total, stored, total * self.audio_bytes_per_frame))
         return self.video_bytes(sample, total)
-
-    def sequence_bytes(self, segments: Sequence[Segment], total: int, stored: float) -> int | None:
-        """Return the size of an image sequence. stored: the bytes of one frame in a segment."""
-        if len(segments) >= 2 * self.sampled_segments:  # ever more rarely, since the job waits for it
-            self.sampled_segments = len(segments)
-            self.sample_image(segments[-1])
-        if not self.image_shares:
-            return None
-        image = stored * fmean(self.image_shares)
-        if len(segments) != self.checked_segments:
-            self.watch_room(len(segments), count_sequence_peak(self.plan.target, total, stored, image))
-        return round(total * image)
-
-    def sample_image(self, segment: Segment) -> None:
-        frames = stored_frames(job_folder(self.plan.target), [segment])
-        with suppress(OSError, av.FFmpegError, OseDiffError), closing(frames):  # the export reports it
-            image = measure_image(next(frames)[0], self.plan.encoder, find_sampling(self.plan.info))
-            self.image_shares.append(image * len(segment.order) / segment.bytes)
 
     def watch_room(self, segments: int, needed: float) -> None:
         """Compare the expected need with the disk, once for each new segment.

@@ -11,7 +11,7 @@ from image_core.errors import OseDiffError
 from image_core.storage.reading import suppress_damage
 from osediff_video.files.suffixes import PIPE
 from osediff_video.images.conversion import GREY, Background, choose_background, describe_compositing
-from osediff_video.images.metadata import JPEG
+from osediff_video.images.image_file import OPAQUE
 from osediff_video.media.reading.glimpse import glimpse
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.writing.encoder import EncoderPlan
@@ -30,12 +30,13 @@ IN_VIDEOS = ".mov (ProRes 4444), .mkv (FFV1) or .webm"
 
 def plan_background(encoder: EncoderPlan, source: Source, suffix: str) -> EncoderPlan:
     """Return the plan with a background and a note on it, if it needs one. suffix: of the result; "" for frames."""
-    is_jpeg = not suffix and Path(encoder.frames).suffix.lower() in JPEG
-    if not source.info.alpha or (encoder.alpha and not is_jpeg):
+    frame_suffix = Path(encoder.frames).suffix.lower()
+    is_opaque = not suffix and frame_suffix in OPAQUE
+    if not source.info.alpha or (encoder.alpha and not is_opaque):
         return encoder
     background = find_background(source)
-    if is_jpeg:
-        note = describe_compositing(background, "JPEG", ".png")
+    if is_opaque:
+        note = describe_compositing(background, "BMP" if frame_suffix == ".bmp" else "JPEG", ".png")
     else:
         note = describe_compositing(background, f"{encoder.codec} with {encoder.pix_fmt}", IN_VIDEOS)
     return replace(encoder, background=background, notes=(*encoder.notes, note), losses=(*encoder.losses, note))

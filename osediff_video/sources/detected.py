@@ -14,9 +14,11 @@ class Detected:
 
     samples_size: as in `probe`. Jobs up to 0.11.0 took the size of the first frame.
     starts_on_screen: as in `VideoSource`. Jobs up to 0.13.0 number their frames from the next one.
+    keeps_profile: an image sequence is read as it is stored. Jobs up to 0.13.0 converted it to sRGB.
     """
 
     deinterlacer: "Deinterlacer | None"
     window: "Window | None"
     samples_size: bool = False
     starts_on_screen: bool = False
+    keeps_profile: bool = False

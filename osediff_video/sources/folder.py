@@ -16,9 +16,12 @@ from image_core.images import resize_bicubic, to_eight_bit
 from image_core.storage.reading import suppress_damage
 from osediff_video.files.suffixes import IMAGES, frame_name, is_image, is_pattern, is_video, numbered, unreadable
 from osediff_video.files.system_files import is_litter
+from osediff_video.images.exr import Box, ExrHeader, change_window
 from osediff_video.images.hdr_stills import stated_color, tagged_color, to_full_range
-from osediff_video.images.image_file import read_image
+from osediff_video.images.image_file import ImageFile, read_image
+from osediff_video.images.scene_linear import BLACK
 from osediff_video.media.side_data import FRAME_METADATA
+from osediff_video.sources.frame_format import choose_template
 from osediff_video.sources.frame_headers import FrameHeader, cite_frames, main_size, read_header
 from osediff_video.sources.frame_order import order_frames
 from osediff_video.types import Bookmark, Faults, Frame, ImageArray, Plane, VideoInfo
@@ -74,11 +77,13 @@ def find_frames(folder: Path) -> tuple[Path, ...]:
 
 
 class FolderSource:
-    """Read a folder of frames as a video: in order, one tick of the time base each, converted to sRGB.
+    """Read a folder of frames as a video: in order, one tick of the time base each.
 
     start_s, end_s: the part that is read, in seconds from the first frame at `fps`; None is the beginning and the end.
     mixed_sizes: frames of other sizes are fitted into the size that most have, on black; else they are an error.
     allow_damaged: the frame before stands in for one that cannot be read; else that is an error.
+    frame_suffix: of the result's frames. What they cannot hold as it is stored is converted to sRGB.
+    template, losses: what the result takes over, and sentences on what it lacks.
     notes: sentences on the order, and on what is done to frames that are not alike.
     """
 
@@ -94,6 +99,7 @@ class FolderSource:
         *,
         mixed_sizes: bool = False,
         allow_damaged: bool = False,
+        frame_suffix: str | None = None,
     ) -> None:
         """Look at the header of every frame. Raises MediaError for frames that cannot be read or are not alike."""
         paths, notes = order_frames(find_frames(folder))
@@ -109,7 +115,10 @@ class FolderSource:
                 f"nothing from {float(start_s or 0):g} s on"
             )
         self.allow_damaged = allow_damaged
-        headers = self.readable(folder, [read_header(path) for path in self.paths])
+        headers = [read_header(path) for path in self.paths]
+        readable = self.readable(folder, headers)
+        self.template, self.losses = choose_template(headers, frame_suffix)
+        headers = readable
         width, height = main_size(headers)
         odd = [header for header in headers if header.size != (width, height)]
         if odd and not mixed_sizes:
@@ -125,8 +134,8 @@ class FolderSource:
         if len(formats) > 1:
             counts = ", ".join(f"{count} {suffix}" for suffix, count in formats.most_common())
             self.notes.append(f"files of several formats are read as one sequence: {counts}")
-        if not all(header.in_srgb or tagged_color(header.path) for header in headers):
-            self.notes.append("frames are converted from their colour profile to sRGB")
+        self.notes += self.losses
+        width, height = Box(0, 0, width, height).grow(self.template.overscan).size
         kinds = sorted({kind for header in headers for kind in header.metadata})
         self.info = VideoInfo(
             path=folder,
@@ -136,7 +145,7 @@ class FolderSource:
             frame_rate=fps,
             frame_count_estimate=len(self.paths),
             duration_s=float(len(self.paths) / fps),
-            bit_depth=16 if any(deep) else 8,
+            bit_depth=max(header.bits or 16 for header in headers) if any(deep) else 8,
             color=stated_color(headers[0].path),
             container="folder",
             alpha=any(header.alpha for header in headers),
@@ -147,7 +156,7 @@ class FolderSource:
         """Return the headers that could be read. Raises MediaError for others, unless damage is allowed."""
         damaged = [header for header in headers if header.problem]
         if damaged and (not self.allow_damaged or len(damaged) == len(headers)):
-            advice = "" if self.allow_damaged else "; with --allow-damaged the frame before stands in"
+            advice = "" if len(damaged) == len(headers) else "; with --allow-damaged the frame before stands in"
             raise MediaError(
                 f"{folder}: {len(damaged)} of {len(headers)} frames cannot be read: {cite_frames(damaged)}{advice}"
             )
@@ -181,9 +190,10 @@ class FolderSource:
     def read(self, number: int) -> Frame:
         """Return one frame of the size and depth of all. Raises ImageError."""
         info, path = self.info, self.paths[number]
-        file, tagged = read_image(path, was_readable=True), tagged_color(path)
+        file = self.place(read_image(path, was_readable=True))
+        tagged = tagged_color(path)
         try:
-            file = file if tagged else file.in_srgb()
+            file = file if tagged or self.template.icc or self.template.is_linear else file.in_srgb()
         except ValueError as error:
             raise ImageError(f"{path}: {error}") from error
         image, alpha = file.image, file.alpha if info.alpha else None
@@ -196,15 +206,28 @@ class FolderSource:
         if info.alpha and alpha is None:
             alpha = cast(Plane, np.full(image.shape[:2], np.iinfo(image.dtype).max, image.dtype))
         if image.shape[:2] != (info.height, info.width):
-            image, alpha = on_black(image, alpha, info.height, info.width)
+            image, alpha = on_black(image, alpha, info.height, info.width, BLACK * self.template.is_linear)
         return Frame(image, self.first + number, 1, alpha)
 
+    def place(self, file: ImageFile) -> ImageFile:
+        """Return an EXR in the window that all frames share, since each may have another data window."""
+        if not isinstance(header := file.metadata.header, ExrHeader):
+            return file
+        self.faults.changes += [note for note in file.notes if note not in self.faults.changes]
+        window = header.display.grow(self.template.overscan)
+        alpha = None if file.alpha is None else change_window(file.alpha, header.canvas, window, 0)
+        return replace(file, image=change_window(file.image, header.canvas, window, BLACK), alpha=alpha)
 
-def on_black(image: ImageArray, alpha: Plane | None, height: int, width: int) -> tuple[ImageArray, Plane | None]:
+
+def on_black(
+    image: ImageArray, alpha: Plane | None, height: int, width: int, black: int = 0
+) -> tuple[ImageArray, Plane | None]:
     """Return the image with its aspect kept in the middle of another size, black (and transparent) around it."""
     factor = min(width / image.shape[1], height / image.shape[0])
     inner_width, inner_height = max(1, round(image.shape[1] * factor)), max(1, round(image.shape[0] * factor))
     top, left = (height - inner_height) // 2, (width - inner_width) // 2
     margins = ((top, height - inner_height - top), (left, width - inner_width - left))
-    framed = cast(ImageArray, np.pad(resize_bicubic(image, inner_height, inner_width), (*margins, (0, 0))))
+    framed = cast(
+        ImageArray, np.pad(resize_bicubic(image, inner_height, inner_width), (*margins, (0, 0)), constant_values=black)
+    )
     return framed, None if alpha is None else np.pad(resize_bicubic(alpha, inner_height, inner_width), margins)

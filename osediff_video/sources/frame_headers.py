@@ -6,7 +6,8 @@ import warnings
 from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import lru_cache
 from pathlib import Path
 from typing import BinaryIO
 
@@ -14,12 +15,15 @@ from PIL import Image
 
 from image_core.errors import ReadError
 from image_core.storage.reading import FileBytes, open_input, read_input, suppress_damage
-from osediff_video.images import png, profiles
-from osediff_video.images.decode import decode, first_line
+from osediff_video.images import cinema, png, profiles
+from osediff_video.images.decode import GREY_MODES, decode, first_line
 from osediff_video.images.embedded import find_turn, read_blocks
+from osediff_video.images.exr import NO_OVERSCAN, Box, ExrHeader
+from osediff_video.images.metadata import CinemaHeader
 from osediff_video.images.multi_picture import START
 from osediff_video.images.record import find_record
 from osediff_video.images.repair import END
+from osediff_video.images.tiff_samples import COMPRESSION, SAMPLE_FORMAT
 from osediff_video.metadata import photoshop
 from osediff_video.metadata.content import has_exif_content, has_xmp_content
 from osediff_video.metadata.exif import ORIENTATION, parse_exif
@@ -30,6 +34,11 @@ from osediff_video.types import UPRIGHT, Orientation
 
 TAIL_BYTES = 1 << 16
 BITS = 258
+FLOATS = 3
+GREY_WITH_ALPHA = 4
+"""The colour type of a PNG that Pillow opens as RGBA if it has 16 bits."""
+UNCOMPRESSED = (1, 32773)
+"""None, and PackBits, which leaves a photographed picture as large as it is."""
 DECODED = (START, png.SIGNATURE, b"RIFF", *SIGNATURES)
 UNKNOWN_KIND = "not an image of a kind or layout that is known here"
 
@@ -38,20 +47,29 @@ UNKNOWN_KIND = "not an image of a kind or layout that is known here"
 class FrameHeader:
     """Describe one frame file by its header, upright.
 
-    size: width and height. deep: more than 8 bits per sample. alpha: has transparency. in_srgb: no profile, or sRGB.
+    size: width and height. deep: more than 8 bits per sample. alpha: has transparency.
+    icc: a profile that describes its pixels.
     problem: why the file cannot be read, or None; the rest then says nothing.
     is_result: it has this program's provenance metadata.
     metadata: which of EXIF, XMP and IPTC say something about the picture.
+    cinema: the kind of header of a DPX or an EXR. overscan: of an EXR, whose size is that of its display window.
+    is_uncompressed, has_floats: of a TIFF. bits: of a DPX.
     """
 
     path: Path
     size: tuple[int, int] = (0, 0)
     deep: bool = False
     alpha: bool = False
-    in_srgb: bool = True
+    icc: bytes | None = None
     problem: str | None = None
     is_result: bool = False
     metadata: tuple[str, ...] = ()
+    is_grey: bool = False
+    cinema: type[CinemaHeader] | None = None
+    overscan: Box = NO_OVERSCAN
+    is_uncompressed: bool = False
+    has_floats: bool = False
+    bits: int | None = None
 
 
 def read_header(path: Path) -> FrameHeader:
@@ -63,14 +81,39 @@ def read_header(path: Path) -> FrameHeader:
                 return FrameHeader(path, problem="the file is empty")
             head = file.read(256)
             file.seek(0)
-            with suppress_damage(Exception), Image.open(file) as opened:
-                return parse_header(path, opened, head, file)
-            is_known = head.startswith(DECODED) or head.startswith(b"ftypavi", 4)
-            return read_unusual_header(path) if is_known else FrameHeader(path, problem=UNKNOWN_KIND)
+            if head.startswith(cinema.SIGNATURES):
+                return describe_cinema(path, cinema.read_cinema_header(file))
+            header = read_image_header(path, head, file)
+            if not head.startswith(SIGNATURES):
+                return header
+            tiff = TiffBlock.view(FileBytes(file))
+            is_uncompressed = tiff.get_integer("main", COMPRESSION, 1) in UNCOMPRESSED
+            has_floats = tiff.get_integer("main", SAMPLE_FORMAT) == FLOATS
+            return replace(header, is_uncompressed=is_uncompressed, has_floats=has_floats)
     except ReadError:
         raise
     except Exception as error:  # decoders of malformed files raise what they happen to meet
         return FrameHeader(path, problem=first_line(error))
+
+
+def describe_cinema(path: Path, own: CinemaHeader) -> FrameHeader:
+    header = FrameHeader(path, own.size, alpha=own.channels % 2 == 0, is_grey=own.channels < 3, cinema=type(own))
+    if isinstance(own, ExrHeader):
+        return replace(header, size=own.display.size, deep=True, overscan=own.overscan)
+    return replace(header, deep=own.bits > 8, bits=own.bits)
+
+
+def read_image_header(path: Path, head: bytes, file: BinaryIO) -> FrameHeader:
+    with suppress_damage(Exception), Image.open(file) as opened:
+        return parse_header(path, opened, head, file)
+    is_known = head.startswith(DECODED) or head.startswith(b"ftypavi", 4)
+    return read_unusual_header(path) if is_known else FrameHeader(path, problem=UNKNOWN_KIND)
+
+
+@lru_cache(4)
+def share_profile(icc: bytes | None) -> bytes | None:
+    """Return one object for equal profiles, of which a film would else hold a hundred thousand."""
+    return icc
 
 
 def read_unusual_header(path: Path) -> FrameHeader:
@@ -83,7 +126,8 @@ def read_unusual_header(path: Path) -> FrameHeader:
         (width, height),
         deep=decoded.color.itemsize > 1,
         alpha=decoded.alpha is not None,
-        in_srgb=not decoded.icc or decoded.color.ndim == 2 or profiles.is_srgb(decoded.icc),
+        icc=share_profile(decoded.icc),
+        is_grey=decoded.color.ndim == 2,
         is_result=find_record(str(metadata.xmp)) is not None,
         metadata=list_kinds(parse_exif(decoded.exif), metadata.xmp, metadata.iptc, b""),
     )
@@ -92,7 +136,9 @@ def read_unusual_header(path: Path) -> FrameHeader:
 def parse_header(path: Path, opened: Image.Image, head: bytes, file: BinaryIO) -> FrameHeader:
     """Return what the opened file says. Raises ValueError for one that may be cut off."""
     icc = opened.info.get("icc_profile")
-    in_srgb = not icc or opened.mode == "CMYK" or profiles.space_of(icc) != "RGB" or profiles.is_srgb(icc)
+    is_grey = opened.mode in GREY_MODES or (opened.format == "PNG" and head[25] == GREY_WITH_ALPHA)
+    is_used = icc and opened.mode not in ("CMYK", "LAB") and profiles.space_of(icc) == ("GRAY" if is_grey else "RGB")
+    icc = share_profile(icc) if is_used else None
     alpha, deep, (width, height) = opened.has_transparency_data, is_deep(opened, head), opened.size
     if opened.format == "TIFF":  # whose size Pillow gives upright
         turn = UPRIGHT
@@ -106,7 +152,7 @@ def parse_header(path: Path, opened: Image.Image, head: bytes, file: BinaryIO) -
     if turn.transpose:
         width, height = height, width
     is_result = find_record(str(opened.info.get("xmp", ""))) is not None
-    return FrameHeader(path, (width, height), deep, alpha, in_srgb, is_result=is_result, metadata=kinds)
+    return FrameHeader(path, (width, height), deep, alpha, icc, is_result=is_result, metadata=kinds, is_grey=is_grey)
 
 
 def read_turn_and_kinds(opened: Image.Image, file: BinaryIO) -> tuple[Orientation, tuple[str, ...]]:

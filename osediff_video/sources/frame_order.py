@@ -64,6 +64,13 @@ def order_frames(paths: tuple[Path, ...]) -> tuple[tuple[Path, ...], tuple[str, 
     return tuple(entry.path for entry in ordered), (*notes, *describe_gaps(missing))
 
 
+def number_frames(paths: Sequence[Path]) -> list[int]:
+    """Return the number in the name of each frame. They count from 1 unless each has one of its own."""
+    names, _ = parse_names([path.stem for path in paths])
+    numbers = list_integers(list_entries(paths, names))
+    return numbers if len(set(numbers)) == len(paths) else list(range(1, len(paths) + 1))
+
+
 def list_entries(paths: Sequence[Path], names: Sequence[FrameName]) -> list[Entry]:
     """Find the counter of each name: the number that varies most among names with the same text."""
     if (place := find_leading_counter(names)) is not None:

@@ -29,19 +29,27 @@ from osediff_video.types.color import UNSAID
 
 
 def open_source(
-    path: Path, options: VideoOptions, sampled: Fields | None = None, detected: Detected | None = None
+    path: Path,
+    options: VideoOptions,
+    sampled: Fields | None = None,
+    detected: Detected | None = None,
+    frame_suffix: str | None = None,
 ) -> tuple[Source, list[str]]:
     """Open what the user points at; return it with what the user should know of how it is read. Raises MediaError.
 
     sampled: as in `choose_deinterlacer`, for a plan that is only shown. Side data is then left to the job.
     detected: takes the place of what `deinterlace` and `crop` find when they are "auto".
+    frame_suffix: of a result that is an image sequence, as in `FolderSource`.
     """
     refuse_disc(path)
     on_screen = bool(options.start_s) and (detected is None or detected.starts_on_screen)
     if is_sequence(path):
         mixed, damaged = options.size is not None, options.allow_damaged
         first_s = count_skipped(options, options.fps) / options.fps if on_screen else options.start_s
-        source = FolderSource(path, options.fps, first_s, options.end_s, mixed_sizes=mixed, allow_damaged=damaged)
+        suffix = frame_suffix if detected is None or detected.keeps_profile else None
+        source = FolderSource(
+            path, options.fps, first_s, options.end_s, mixed_sizes=mixed, allow_damaged=damaged, frame_suffix=suffix
+        )
         whole = replace(source.info, duration_s=float((source.first + len(source.paths)) / options.fps))
         notes = [*source.notes, *without_effect(whole, options, of_images=True)]
         return with_geometry(source, notes, options, detected)

@@ -20,7 +20,7 @@ from osediff_video.files.placing import put_in_place
 from osediff_video.files.suffixes import job_folder
 from osediff_video.files.target import check_target
 from osediff_video.job.finalize import export_images
-from osediff_video.media.writing import frames as export
+from osediff_video.media.writing import frame_files
 from osediff_video.run.measured_estimate import SizeForecast
 from tests.support.media_files import sample_image
 
@@ -120,11 +120,11 @@ def test_a_job_predicts_its_frames_from_its_segments(monkeypatch):
 
 
 @integration
-def test_frames_are_written_at_the_same_time_with_progress_to_the_end(monkeypatch):
+def test_frames_are_encoded_at_the_same_time_with_progress_to_the_end(monkeypatch):
     write_frames("in", 4)
-    both, write = threading.Barrier(2), export.write_image
-    monkeypatch.setattr(export, "default_threads", lambda: 2)
-    monkeypatch.setattr(export, "write_image", lambda *given: (both.wait(60), write(*given)))
+    both, encode = threading.Barrier(2), frame_files.encode_file
+    monkeypatch.setattr(frame_files, "default_threads", lambda: 2)
+    monkeypatch.setattr(frame_files, "encode_file", lambda *given: (both.wait(60), encode(*given))[1])
     last = list_events(run("upscale", "in", "--json"), "progress")[-1]
     assert (last["written"], last["total"], last["eta_s"]) == (4, 4, 0)
     assert "writing frame 4 of 4" in run("upscale", "in", "-o", "again").stderr
@@ -132,10 +132,10 @@ def test_frames_are_written_at_the_same_time_with_progress_to_the_end(monkeypatc
 
 def test_threads_fit_the_memory(monkeypatch):
     encoder = probe(write_frames("in"), scale=2).encoder
-    monkeypatch.setattr(export, "default_threads", lambda: 64)
+    monkeypatch.setattr(frame_files, "default_threads", lambda: 64)
     for frames, threads in ((0, 1), (48, 3), (10**6, 64)):
-        monkeypatch.setattr(export, "free_ram", lambda frames=frames: frames * 32 * 32 * 3)
-        assert export.count_threads(encoder) == threads
+        monkeypatch.setattr(frame_files, "free_ram", lambda frames=frames: frames * 32 * 32 * 3)
+        assert frame_files.count_threads(encoder) == threads
 
 
 @integration
@@ -162,9 +162,9 @@ def test_segments_stay_until_frames_and_folder_are_synced(failing, monkeypatch):
 @pytest.mark.parametrize(
     ("source", "output", "result"),
     [
-        ("Show.S01E01", None, "Show.S01E01_x2/frame_00000001.png"),
-        ("Mr. Fox", "Mr. Fox, large", "Mr. Fox, large/frame_00000001.png"),
-        ("in", "film.avi/", "film.avi/frame_00000001.png"),
+        ("Show.S01E01", None, "Show.S01E01_x2/00.png"),
+        ("Mr. Fox", "Mr. Fox, large", "Mr. Fox, large/00.png"),
+        ("in", "film.avi/", "film.avi/frame_00000000.png"),
         ("in", "film.mkv/", "film.mkv"),
         ("in", "film.mkv/%02d.jpg", "film.mkv/01.jpg"),
     ],

@@ -22,6 +22,7 @@ from image_core.device.processor import default_threads, processor_features
 from image_core.errors import OutOfMemoryError, OutputError
 from osediff_video.files.suffixes import FRAME_NAMES
 from osediff_video.images.conversion import Background, convert_picture, describe_colors
+from osediff_video.images.frame_template import FrameTemplate
 from osediff_video.media.color import ColorConverter
 from osediff_video.media.writing.captions import caption_codec, with_captions
 from osediff_video.media.writing.encoder_log import words_of
@@ -82,6 +83,7 @@ class EncoderPlan:
     tv: as in `Encoding`.
     source_color: of the frames that are handed over.
     background: on which transparent frames are put, where the result holds no transparency.
+    template: of an image sequence. Its segments hold the finished files, for which no `codec` is used.
     """
 
     codec: str
@@ -102,6 +104,7 @@ class EncoderPlan:
     tv: bool = False
     source_color: ColorTags | None = None
     background: Background | None = None
+    template: FrameTemplate | None = None
 
     @property
     def is_tone_mapped(self) -> bool:
@@ -151,7 +154,7 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
     deep = info.bit_depth > 8 and (suffix == ".webm" or (width in X265_SIDES and height in X265_SIDES))
     codec = encoding.codec_for(suffix, alpha=info.alpha, hdr=hdr, deep=deep, side=max(width, height))
     if suffix in ("", ".gif"):
-        # frames and GIF are made of lossless RGB at the end
+        # frames and GIF are made of RGB; a GIF at the end, of lossless segments
         info = replace(info, color=replace(info.color, matrix=RGB, guessed=False))
         codec, options = "ffv1", {}
         is_plain = info.bit_depth <= 8 and not (info.alpha or encoding.pix_fmt) and max(width, height) in X265_SIDES

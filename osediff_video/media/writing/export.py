@@ -15,7 +15,8 @@ from osediff_video.images.hdr_stills import is_like_srgb
 from osediff_video.media.container import ffmpeg_name, reason
 from osediff_video.media.gif_tags import GifTags, write_comment
 from osediff_video.media.writing.encoder import EncoderPlan
-from osediff_video.media.writing.frames import choose_layout, stored_frames
+from osediff_video.media.writing.frame_files import choose_layout
+from osediff_video.media.writing.frames import stored_frames
 from osediff_video.media.writing.palettes import NUMBERED, dither, find_palette
 from osediff_video.media.writing.reencode import PassProgress
 from osediff_video.media.writing.scene_colors import SceneColors

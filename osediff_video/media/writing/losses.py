@@ -4,6 +4,8 @@ from pathlib import Path
 
 from image_core.errors import OutputError
 from osediff_video.files.suffixes import FRAME_SUFFIXES
+from osediff_video.images import exr
+from osediff_video.images.encode import SIXTEEN_BIT
 from osediff_video.media.side_data import CAPTIONS, FRAME_METADATA, SPHERICAL, STEREO, STEREO_TAG, TIME_CODE
 from osediff_video.media.writing.captions import caption_codec
 from osediff_video.options.encoding import Encoding
@@ -66,7 +68,9 @@ def frames_losses(info: VideoInfo, names: str) -> list[str]:
     suffix = Path(names).suffix.lower()
     if suffix not in FRAME_SUFFIXES:
         raise OutputError(f"{names}: frames cannot be written as {suffix}; expected one of {' '.join(FRAME_SUFFIXES)}")
+    if suffix == ".exr":
+        exr.check_writable(names)
     lost = []
-    if info.bit_depth > 8 and suffix not in (".png", ".tif", ".tiff"):
+    if info.bit_depth > 8 and suffix not in SIXTEEN_BIT:
         lost.append(f"{info.bit_depth} bits become 8, {suffix} holds no more; write .png or .tif to keep them")
     return lost

@@ -38,13 +38,13 @@ def peak_bytes(encoder: EncoderPlan, frames: int, segment_bytes: float, audio_by
     return segment_bytes + 2 * frames / encoder.rate * encoder.bitrate / 8 + max(statistics, audio_bytes)
 
 
-def count_sequence_peak(target: Path, frames: int, stored_bytes: float, image_bytes: float) -> float:
+def count_sequence_peak(target: Path, frames: int, image_bytes: float) -> float:
     """Return the space of an image sequence beside its segments, which stay until the last frame is on the disk.
 
-    stored_bytes, image_bytes: of one frame in a segment, and as a file, which leaves its last block half empty.
+    image_bytes: of one frame, whose file leaves its last block half empty.
     """
     block = find_block_bytes(target.parent)
-    return frames * (stored_bytes + max(block, image_bytes + block / 2))
+    return frames * (image_bytes + max(block, image_bytes + block / 2))
 
 
 def find_block_bytes(folder: Path) -> int:

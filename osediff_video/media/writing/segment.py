@@ -15,6 +15,7 @@ from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.color.curves import Curves, parse_curves
 from osediff_video.media.container import ffmpeg_name, reason
 from osediff_video.media.writing.encoder import Encoder, EncoderPlan, add_video
+from osediff_video.media.writing.frame_files import FileWriter
 from osediff_video.media.writing.levels import SAMPLED, model_change, saturation
 from osediff_video.types import Bookmark, Frame
 
@@ -31,6 +32,7 @@ class Segment:
     curves: those of `--restore-color` in that scene.
     source_frames: how many frames of the source it was made of; None in work of releases up to 0.9.0.
     is_grey: the frames that are verified had no colour after all corrections; False in work of releases up to 0.13.0.
+    file_bytes: of an image sequence, the size of each finished file, which lie one behind the other.
     """
 
     index: int
@@ -44,6 +46,7 @@ class Segment:
     curves: Curves | None = None
     source_frames: int | None = None
     is_grey: bool = False
+    file_bytes: tuple[int, ...] = ()
 
     @property
     def delay(self) -> int:
@@ -53,7 +56,7 @@ class Segment:
 
     def file(self, folder: Path) -> Path:
         """Return the name of the encoded frames in the job's folder."""
-        return segment_file(folder, self.index)
+        return segment_file(folder, self.index, bool(self.file_bytes))
 
     def save(self, folder: Path) -> None:
         """Write the record, after which the segment counts as finished. Raises OSError."""
@@ -68,9 +71,9 @@ class Segment:
             return False
 
 
-def segment_file(folder: Path, index: int) -> Path:
+def segment_file(folder: Path, index: int, holds_files: bool = False) -> Path:
     """Return the name of a segment's encoded frames in a job's folder; its record has the suffix .json."""
-    return folder / f"{index:05d}.mkv"
+    return folder / f"{index:05d}.{'frames' if holds_files else 'mkv'}"
 
 
 def adopt_segment(folder: Path, part: Path, values: dict[str, Any]) -> Segment | None:
@@ -105,46 +108,26 @@ def parse_segment(values: dict[str, Any]) -> Segment | None:
     try:
         bookmark = None if values["bookmark"] is None else Bookmark(**values["bookmark"])
         damage = Controls(*values["damage"]) if values.get("damage") else None
-        parsed = {"bookmark": bookmark, "damage": damage, "curves": parse_curves(values.get("curves"))}
+        parsed: dict[str, Any] = {"bookmark": bookmark, "damage": damage, "curves": parse_curves(values.get("curves"))}
+        parsed["file_bytes"] = tuple(values.get("file_bytes", ()))
         return Segment(**{**values, "order": tuple(values["order"]), **parsed})
     except KeyError, TypeError:
         return None
 
 
-class SegmentWriter:
-    """Encode frames to `folder`/INDEX.mkv; the segment counts once `finish` has written INDEX.json beside it."""
+class VideoWriter:
+    """Encode frames to a Matroska file. order: as in `Segment`. The methods raise FFmpegError or OSError."""
 
-    def __init__(self, folder: Path, index: int, plan: EncoderPlan) -> None:
-        plan = plan.intermediate
-        self.folder, self.index, self.plan = folder, index, plan
-        self.path = segment_file(folder, index)
-        self.part = self.path.with_name(self.path.name + ".part")
-        self.count = 0
-        self.source_indices = range(0)
+    def __init__(self, path: Path, plan: EncoderPlan) -> None:
+        self.container = av.open(ffmpeg_name(path), "w", format="matroska")
+        self.encoder = Encoder(add_video(self.container, plan), plan)
         self.order: list[int] = []
-        self.last_duration, self.change = 0, 0.0
-        self.is_grey = True
-        self.damage: Controls | None = None
-        self.curves: Curves | None = None
-        try:
-            self.container = av.open(ffmpeg_name(self.part), "w", format="matroska")
-            self.encoder = Encoder(add_video(self.container, plan), plan)
-        except (av.FFmpegError, ValueError, OSError) as error:
-            raise OutputError(f"{self.part}: cannot be written ({reason(error)})") from error
 
     def write(self, frame: Frame) -> None:
-        """Encode one frame. Raises OutputError when the encoder or the disk fails."""
-        if self.count in SAMPLED:
-            self.change = max(self.change, model_change(frame))
-            self.is_grey = self.is_grey and saturation(frame.source) == 0
-        self.source_indices = range(self.source_indices.start if self.count else frame.index, frame.index + 1)
-        self.count += 1
-        self.last_duration, self.damage = frame.duration, frame.damage
-        self.curves = frame.side.get(Curves)
-        try:
-            self.mux(self.encoder.encode(frame))
-        except (av.FFmpegError, OSError) as error:
-            raise self.failed(error) from error
+        self.mux(self.encoder.encode(frame))
+
+    def flush(self) -> None:
+        self.mux(self.encoder.flush())
 
     def mux(self, packets: list[av.Packet]) -> None:
         for packet in packets:
@@ -152,20 +135,57 @@ class SegmentWriter:
             self.order.append(packet.pts)
             self.container.mux_one(packet)
 
+    def close(self) -> None:
+        self.container.close()
+
+
+class SegmentWriter:
+    """Encode frames to their file in `folder`; the segment counts once `finish` has written INDEX.json beside it."""
+
+    def __init__(self, folder: Path, index: int, plan: EncoderPlan) -> None:
+        plan = plan.intermediate
+        self.folder, self.index, self.plan = folder, index, plan
+        self.path = segment_file(folder, index, plan.template is not None)
+        self.part = self.path.with_name(self.path.name + ".part")
+        self.count = 0
+        self.source_indices = range(0)
+        self.last_duration, self.change = 0, 0.0
+        self.is_grey = True
+        self.damage: Controls | None = None
+        self.curves: Curves | None = None
+        try:
+            self.output = FileWriter(self.part, plan) if plan.template else VideoWriter(self.part, plan)
+        except (av.FFmpegError, ValueError, OSError) as error:
+            raise OutputError(f"{self.part}: cannot be written ({reason(error)})") from error
+
+    def write(self, frame: Frame) -> None:
+        """Encode one frame. Raises OutputError when the encoder or the disk fails."""
+        if self.count in SAMPLED and not self.plan.template:  # only a video is verified
+            self.change = max(self.change, model_change(frame))
+            self.is_grey = self.is_grey and saturation(frame.source) == 0
+        self.source_indices = range(self.source_indices.start if self.count else frame.index, frame.index + 1)
+        self.count += 1
+        self.last_duration, self.damage = frame.duration, frame.damage
+        self.curves = frame.side.get(Curves)
+        try:
+            self.output.write(frame)
+        except (av.FFmpegError, OSError) as error:
+            raise self.failed(error) from error
+
     def finish(self, bookmark: Bookmark | None = None) -> Segment:
         """Flush, make durable and record, with the place to resume reading from. Raises OutputError."""
         try:
-            self.mux(self.encoder.flush())
-            self.container.close()
+            self.output.flush()
+            self.output.close()
             flush_to_disk(self.part)
             self.part.replace(self.path)
-            if len(set(self.order)) != self.count:
-                packets = len(set(self.order))
+            if len(set(self.output.order)) != self.count:
+                packets = len(set(self.output.order))
                 raise OutputError(f"{self.path}: {self.plan.codec} made {packets} packets of {self.count} frames")
             content = self.path.stat().st_size, retry_read(self.path, lambda: sha256(self.path))
             segment = Segment(
                 self.index,
-                tuple(self.order),
+                tuple(self.output.order),
                 self.last_duration,
                 *content,
                 bookmark,
@@ -174,6 +194,7 @@ class SegmentWriter:
                 self.curves,
                 len(self.source_indices),
                 self.is_grey,
+                tuple(self.output.sizes) if isinstance(self.output, FileWriter) else (),
             )
             segment.save(self.folder)
         except (av.FFmpegError, OSError) as error:
@@ -190,6 +211,6 @@ class SegmentWriter:
         """Close without a result."""
         try:
             with suppress(av.FFmpegError, OSError, ValueError):  # a half-written file need not close well
-                self.container.close()
+                self.output.close()
         finally:
             self.part.unlink(missing_ok=True)

@@ -8,7 +8,7 @@ from typing import NamedTuple
 import numpy as np
 
 from image_core.arrays.placement import start_download
-from osediff_video.images.edges import extend_colors
+from osediff_video.images.edges import Unfilled, extend_colors
 from osediff_video.options.video import VideoOptions
 from osediff_video.planes.picture import Picture, convert_for_network
 from osediff_video.planes.yuv import Floats, Reduced, add_changes, halve_size, read_yuv, start_reading_yuv
@@ -96,7 +96,7 @@ def read_source(frame: Frame) -> Sequence[Floats]:
         luma, chroma = convert_for_network(frame.pixels.planes)
         return luma, *chroma
     source = frame.source
-    if frame.alpha is not None:
+    if frame.alpha is not None and Unfilled not in frame.side:
         source = Frame(extend_colors(source.image, frame.alpha))  # as the model saw it
     elif not isinstance(frame.rounded, Planes):
         source = Frame(source.image)  # RGB has lost what lies outside it

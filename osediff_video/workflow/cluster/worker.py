@@ -210,12 +210,11 @@ class Worker:
 
 def send_segment(folder: Path, index: int) -> Iterator[Any]:
     """Yield the file of a finished segment in chunks, then its record. Raises OSError."""
-    made = segment_file(folder, index)
-    with made.open("rb") as stream:
+    record = read_sealed(segment_file(folder, index).with_suffix(".json"))
+    assert record is not None
+    with segment_file(folder, index, bool(record["file_bytes"])).open("rb") as stream:
         while chunk := stream.read(CHUNK_BYTES):
             yield chunk
-    record = read_sealed(made.with_suffix(".json"))
-    assert record is not None
     yield record
 
 

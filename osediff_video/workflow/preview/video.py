@@ -28,6 +28,7 @@ from osediff_video.api.loading import (
 from osediff_video.chain import list_image_stages
 from osediff_video.files.suffixes import ending
 from osediff_video.images.grey import keep_grey
+from osediff_video.images.highlights import keep_highlights
 from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.images.metadata import Metadata
 from osediff_video.images.restore import correct_image
@@ -218,7 +219,10 @@ def preview_image(source: Path, folder: Path, upscaler: Upscaler, video: VideoOp
     after = keep_grey(corrected, filter_image(corrected, upscale_crop(upscaler, corrected, shape), stages))
     elapsed_s = time.monotonic() - started
     alpha = None if file.alpha is None else resize_bicubic(file.alpha[middle], *shape)
-    shown = ImageFile(after, alpha, file.icc, metadata=Metadata(colors=file.metadata.colors), sampling=file.sampling)
+    after = keep_highlights(corrected, after) if file.is_linear else after
+    header = file.metadata.header and file.metadata.header.reframe(shape[::-1])
+    metadata = Metadata(colors=file.metadata.colors, header=header)
+    shown = ImageFile(after, alpha, file.icc, is_grey=file.is_grey, metadata=metadata, sampling=file.sampling)
     for name, image in (("before.png", resize_bicubic(crop, *shape)), ("after.png", after)):
         write_image(folder / name, replace(shown, image=image).fitted(".png")[0], overwrite=True)
     share = whole[0] * whole[1] / (shape[0] * shape[1])

@@ -84,7 +84,7 @@ def test_a_folder_of_our_frames_is_replaced_only_when_asked(frames, tmp_path):
         upscale_video(frames, target, PlainResize(1.0), Encoding(), OFF)
     (frames / "2.png").unlink()
     upscale_video(frames, target, PlainResize(1.0), Encoding(), OFF, overwrite=True)
-    assert sorted(p.name for p in target.iterdir()) == ["frame_00000001.png", "frame_00000002.png"]
+    assert sorted(p.name for p in target.iterdir()) == sorted(p.name for p in frames.iterdir())
     assert sorted(p.name for p in tmp_path.iterdir()) == ["out", "result"]  # nothing of the old one lies about
 
 
@@ -102,7 +102,7 @@ def test_what_appears_meanwhile_is_not_replaced(tmp_path, frames):
                 (target / "important.txt").write_text("theirs")
 
         with pytest.raises(OutputError, match=r"already exists|appeared|important\.txt"):
-            upscale_video(origin, target, PlainResize(1.0), Encoding(preset="ultrafast"), OFF, progress=appear)
+            upscale_video(origin, target, PlainResize(1.0), Encoding(), OFF, progress=appear)
         assert (target if target.suffix else target / "important.txt").read_text() == "theirs"
 
 

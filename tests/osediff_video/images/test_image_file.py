@@ -88,7 +88,7 @@ def test_sixteen_bits_with_transparency_and_profile(tmp_path):
         again = read_image(tmp_path / f"out{suffix}")
         assert np.array_equal(again.image, deep.image) and np.array_equal(again.alpha, deep.alpha)
         assert again.icc == PROFILE
-    with pytest.raises(OutputError, match=r"needs one of \.png"):
+    with pytest.raises(OutputError, match=r"needs one of .*\.png"):
         write_image(tmp_path / "out.webp", deep)
 
 

@@ -132,14 +132,6 @@ def test_what_cannot_be_read_right_is_refused_in_one_line(tmp_path, data):
     assert "\n" not in str(refused.value) and len(str(refused.value)) < 400
 
 
-@pytest.mark.parametrize(("data", "command"), [
-    (b"v/1\x01" + bytes(99), "-i IN.exr -vf scale=out_transfer=srgb"), (b"SDPX" + bytes(99), "ffmpeg -i IN.dpx"),
-])  # fmt: skip
-def test_formats_of_the_cinema_say_what_to_do(tmp_path, data, command):
-    with pytest.raises(ImageError, match=command):
-        read(tmp_path, "x.png", data)
-
-
 def test_a_png_with_a_wrong_checksum_of_its_pixels_is_refused(tmp_path):
     data = bytearray(png.encode_deep(DEEP))
     data[len(data) // 2] ^= 1

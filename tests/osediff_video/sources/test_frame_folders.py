@@ -102,8 +102,8 @@ def test_a_turned_frame_has_the_size_that_is_read(tmp_path, suffix):
 
 
 def test_a_kind_that_is_not_read_is_named(tmp_path):
-    (tmp_path / "1.dpx").write_bytes(b"SDPX")
-    with pytest.raises(MediaError, match=r"\.dpx"):
+    (tmp_path / "1.psd").write_bytes(b"8BPS")
+    with pytest.raises(MediaError, match=r"\.psd"):
         FolderSource(tmp_path, FPS)
 
 

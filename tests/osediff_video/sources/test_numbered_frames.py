@@ -52,9 +52,9 @@ def test_frames_go_in_and_come_out_under_their_pattern(tmp_path, suffix, dtype):
     source = write_frames(tmp_path / "in", "f%04d.png", [8, 9, 10, 11], dtype)
     (tmp_path / "in" / "poster.png").write_bytes(b"not a frame of the pattern")
     assert made(source, tmp_path / "out" / f"%03d{suffix}").frames == 4
-    assert sorted(path.name for path in (tmp_path / "out").iterdir()) == [f"{n:03d}{suffix}" for n in (1, 2, 3, 4)]
+    assert sorted(path.name for path in (tmp_path / "out").iterdir()) == [f"{n:03d}{suffix}" for n in (8, 9, 10, 11)]
     for number in range(4):
-        image = read_image(tmp_path / "out" / f"{number + 1:03d}{suffix}").image
+        image = read_image(tmp_path / "out" / f"{number + 8:03d}{suffix}").image
         expected = read_image(tmp_path / "in" / frame_name("f%04d.png", number + 8)).image
         assert image.dtype == dtype
         error = np.abs(image.astype(float) - expected).mean()  # at scale 1 nothing but the format changes them
@@ -65,8 +65,8 @@ def test_a_format_that_holds_less_is_said(tmp_path):
     source = write_frames(tmp_path / "in", "%d.png", range(3), np.uint16)
     result = made(source, tmp_path / "out" / "%d.jpg")
     assert any("16 bits become 8" in note for note in result.notes)
-    with pytest.raises(OutputError, match=r"written as \.bmp"):
-        made(source, tmp_path / "other" / "%d.bmp")
+    with pytest.raises(OutputError, match=r"written as \.tga"):
+        made(source, tmp_path / "other" / "%d.tga")
 
 
 def test_a_video_becomes_numbered_frames_and_the_same_command_knows_them(tmp_path):
@@ -95,9 +95,9 @@ def test_the_folder_of_the_source_and_odd_names_are_refused(tmp_path):
     assert len(list((tmp_path / "o.mp4").glob("*.png"))) == 3
     assert "need a folder" in run("upscale", source, source, "-o", tmp_path / "o" / "%d.png", code=2)
     (tmp_path / "cinema").mkdir()
-    (tmp_path / "cinema" / "a.0001.exr").touch()
+    (tmp_path / "cinema" / "a.0001.jxl").touch()
     assert "convert them to 16-bit PNG first" in run("upscale", tmp_path / "cinema", code=2)
-    assert "convert them to 16-bit PNG first" in run("upscale", tmp_path / "cinema" / "a.%04d.exr", code=1)
+    assert "convert them to 16-bit PNG first" in run("upscale", tmp_path / "cinema" / "a.%04d.jxl", code=1)
 
 
 def test_a_pattern_without_output_goes_beside_its_folder(tmp_path):
@@ -154,8 +154,8 @@ def test_frames_keep_their_names_through_a_resumption(tmp_path):
     assert names == {f"shot.{number:04d}.tif" for number in range(-2, 30)}
     for name in names:
         assert np.array_equal(read_image(tmp_path / "out" / name).image, read_image(source / name).image)
-    (tmp_path / "out" / "shot.0500.tif").touch()
-    with pytest.raises(OutputError, match=r"holds shot\.0500\.tif"):
+    (tmp_path / "out" / "poster.tif").touch()
+    with pytest.raises(OutputError, match=r"holds poster\.tif"):
         make("out", overwrite=True)
 
 
