@@ -130,6 +130,8 @@ def compare_cell_means(
     for frame in map(encoder.convert_frame, needed):
         seen = Frame(frame.image) if encoder.color.matrix == RGB else frame
         known += [(frame.pts, levels(seen, cells, rows)) for rows in fields]
+        if frame.planes is None and sampling_of(encoder.pix_fmt):  # subsampling moves chroma between small cells
+            known.append((frame.pts, levels(Frame(planes=encoder.convert_to_planes(frame)), cells)))
         is_grey = is_grey and saturation(frame) == 0
     errors = []
     for pts, frame in after:
