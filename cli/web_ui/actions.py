@@ -116,16 +116,19 @@ class Actions:
             request = request.without(overridden(request))
             options, video = request.image_options(), request.video_options()
             usual = output_name(source, options.scale, video.size, video.crop, aspect=video.aspect)
+            target = self.target(usual, controls, str(source))
             plan = probe(
                 source,
-                self.target(usual, controls, str(source)),
+                target,
                 scale=options.scale,
                 overwrite=True,  # `add` refuses an existing file
                 video=video,
                 encoding=request.encoding(),
             )
         model = chosen_model(plan, options, model=request.model)
-        request = replace(request.without(model.lacks), target=str(plan.target), is_image=isinstance(plan, ImagePlan))
+        if not target.is_dir():  # else it is an earlier sequence, not a folder to write into
+            target = plan.target
+        request = replace(request.without(model.lacks), target=str(target), is_image=isinstance(plan, ImagePlan))
         task = build_task(request)
         for refusal in chosen_model(plan, task.options, model=request.model, video=task.video).refusals:
             raise CheckpointError(refusal)

@@ -5,6 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from PIL import Image
 
 from cli.launching import open_browser
 from cli.web_ui import queue as queue_module
@@ -15,7 +16,7 @@ from cli.web_ui.request import Request
 from cli.web_ui.restoring import Start
 from osediff_video import Progress
 from osediff_video.job.folder import job_folder
-from tests.support.media_files import write_video
+from tests.support.media_files import sample_image, write_video
 from tests.web_ui.test_queue import Gate, state, until
 from tests.web_ui.test_trouble import PLAIN, root, started  # noqa: F401 - a fixture
 
@@ -135,6 +136,22 @@ def test_keep_both_names_what_differs(root, is_finished):  # noqa: F811
             names = [Path(entry.request.target).stem for entry in session.queue.listed()]
             session.queue.cancel_all()
     assert names == ["a", "a (x2)", "a (Fast)", "a (Fast, 720p)", "a (version 2)"]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("controls", [{}, {"name": "mine"}, {"container": ".mp4"}])
+def test_a_finished_sequence_is_not_made_again(root, controls):  # noqa: F811
+    (root / "shot").mkdir()
+    for number in range(3):
+        Image.fromarray(sample_image(0, 16, 24)).save(root / f"shot/{number}.png")
+    with started(root) as session:
+        listings = []
+        for _ in range(2):
+            assert session.add(root / "shot", **controls) == {"errors": []}
+            assert session.finish() == ["done"]
+            session.clear()
+            listings.append(set(root.rglob("*")))
+    assert listings[0] == listings[1]
 
 
 @pytest.mark.parametrize(("launcher", "status"), [("xdg-open", 0), ("xdg-open", 3), ("explorer.exe", 1), ("other", 0)])
