@@ -5,6 +5,7 @@ The other tool usually does less, so a ratio is a distance from the floor. A fea
 reported with its error. Needs `ffmpeg` on the path, and Linux or macOS.
 
 The features "sequence of ..." have their own size and figures; see `sequences.py`.
+So have "library, ...", which plan thousands of episodes; see `library.py`.
 """
 
 import argparse
@@ -22,6 +23,7 @@ from functools import partial
 from pathlib import Path
 
 from benchmarks.features.inputs import FFMPEG, write_inputs
+from benchmarks.features.library import time_libraries
 from benchmarks.features.sequences import time_formats
 from benchmarks.features.table import FEATURES, Feature
 from benchmarks.features.timing import Times, measure
@@ -88,6 +90,8 @@ def main() -> None:
     given = parser.parse_args()
     features = {name: feature for name, feature in FEATURES.items() if re.search(given.only, name)}
     for row in time_formats(given.clip.resolve(), given.frames, given.turns, given.only):
+        print(json.dumps(row), flush=True)
+    for row in time_libraries(given.clip.resolve(), given.turns, given.only):
         print(json.dumps(row), flush=True)
     for size in given.sizes if features else ():
         with tempfile.TemporaryDirectory() as folder, peers_installed(given.data):
