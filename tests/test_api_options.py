@@ -23,6 +23,7 @@ from osediff_video import (
     upscale_frames,
     upscale_image,
 )
+from tests.support.community_models import compact, write_model
 from tests.support.media_files import sample_image
 
 pytestmark = pytest.mark.integration
@@ -31,7 +32,7 @@ SPECS = {spec.name: spec for spec in option_specs()}
 ARGUMENTS = {UpscaleOptions: "options", VideoOptions: "video", Encoding: "encoding"}
 
 VALUES = {
-    "scale": 3, "prompt": "a cat", "negative_prompt": "blur", "tiny_decoder": "own", "prefilter": "lite-x2",
+    "scale": 3, "prompt": "a cat", "negative_prompt": "blur", "tiny_decoder": "own", "prefilter": "x1.pth",
     "faces": "auto", "tile_px": 32, "tile_overlap_px": 8, "batch": 2, "strength": 0.5, "size": "72x48",
     "start_s": 0.05, "end_s": 0.05, "shots": "shots.toml", "uncertainty": "maps", "flow": "raft", "cuts": "cuts.txt",
     "fps": 12, "crop": "16x16+2+0", "aspect": "2:1", "interpolate": "2x", "slow_motion": 2, "chroma_shift": "2,0",
@@ -116,6 +117,7 @@ def folder(tmp_path_factory):
         container.mux(stream.encode())
     Image.fromarray(FRAMES[0]).save(folder / "in.png")
     (folder / "shots.toml").write_text('[[shot]]\nstart = "0:00"\nstrength = 0.2')
+    write_model(folder / "x1.pth", compact(1))
     (folder / "cuts.txt").write_text("0.08")
     return folder
 
