@@ -131,7 +131,7 @@ def test_only_a_failure_without_a_reason_is_put_down_to_little_memory(tmp_path, 
     with pytest.raises(OutputError, match="libx264"):
         encoder_check.try_encoder(encoder.plan_encoder(info(), 64, 48, wrong, ".mkv"), "matroska")
     writer = SegmentWriter(tmp_path, 0, encoder.plan_encoder(info(), 64, 48, Encoding("x264"), ".mkv"))
-    writer.encoder.stream = Mock(**{"encode.side_effect": av.ExternalError(0, "Generic error")})
+    writer.output.encoder.stream = Mock(**{"encode.side_effect": av.ExternalError(0, "Generic error")})
     with pytest.raises(OutOfMemoryError, match="libx264"):
         writer.write(Frame(np.zeros((48, 64, 3), np.uint8), 0, 512))
     writer.discard()

@@ -59,6 +59,7 @@ def begin_unrotated(source, target, monkeypatch):
     run = partial(upscale, source, model="none", scale=2, video=KEPT)
     with monkeypatch.context() as earlier_release, pytest.raises(InterruptedError):
         earlier_release.setattr("osediff_video.planning.plan.HOLD_ROTATION", (".ts", ".gif", ""))
+        earlier_release.setattr("osediff_video.planning.plan.plan_template", lambda *_: None)  # frames were FFV1
         run(target, progress=stop_after_a_segment)
     (folder,) = source.parent.glob("*.osediff")
     rewrite_job(folder, "0.9.0")

@@ -127,7 +127,7 @@ def test_a_segment_is_on_the_disk_before_it_counts(tmp_path, monkeypatch):
 
 def test_an_encoder_that_swallows_a_frame_is_noticed(tmp_path, monkeypatch):
     writer = written(tmp_path)
-    monkeypatch.setattr(writer.encoder, "encode", lambda _: [])
+    monkeypatch.setattr(writer.output.encoder, "encode", lambda _: [])
     writer.write(Frame(sample_image(9), 512 * 9, 512))
     with pytest.raises(OutputError, match="made 6 packets of 7 frames"):
         writer.finish()
