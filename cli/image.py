@@ -8,7 +8,7 @@ from typing import Any
 import click
 
 from cli.flags import flag
-from cli.help import MODEL, OUTPUT, UNCERTAINTY, command, option
+from cli.help import COMMON, MODEL, OUTPUT, UNCERTAINTY, command, option
 from cli.jobs.batch import create_models, select_tasks
 from cli.jobs.batch_output import ImagePrinter, PlanPrinter
 from cli.jobs.image_sources import expand, names_several
@@ -27,7 +27,7 @@ from osediff_video.sources.names import resolved_label
 from osediff_video.workflow.batch.task import Task
 
 
-@command()
+@command(common=COMMON | {"--rotate", "--brightness", "--white-balance"})
 @click.argument("sources", nargs=-1, required=True, metavar="SOURCE...")
 @option(
     OUTPUT,

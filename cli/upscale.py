@@ -11,10 +11,10 @@ from cli.jobs.batch import create_models, select_tasks
 from cli.jobs.batch_output import FINISHED, PlanPrinter, Printer
 from cli.jobs.interrupt import what_is_kept
 from cli.jobs.library import Library, pop_library
-from cli.jobs.single_images import split_sources, upscale_images
 from cli.jobs.sources import creates_folders, jobs
 from cli.jobs.workers import FarmPrinter, by_workers
 from cli.printing import say
+from cli.single_images import split_sources, upscale_images
 from cli.video_options import (
     dry_run_option,
     farm_options,

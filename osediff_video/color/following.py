@@ -25,7 +25,7 @@ FLASH = 2
 LASTING = 6
 
 WANDER = (0.35, 0.35, 0.08)
-"""Stops of brightness, warmth and tint. Smaller changes come from the content, and following them would show as pumping."""
+"""Stops of brightness, warmth and tint. Smaller changes come from the content, and to follow them would pump."""
 
 BLACK = 0.03
 FADED = 0.12

@@ -1,5 +1,6 @@
 """Adapt a companion to the result: the times of subtitles and audio, and the geometry of subtitles and XMP."""
 
+import io
 import tempfile
 from dataclasses import asdict, dataclass
 from fractions import Fraction
@@ -7,10 +8,12 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import numpy as np
+from PIL import Image, UnidentifiedImageError
 
 from image_core.storage.reading import open_input, read_input
 from osediff_video.files.suffixes import is_photo
 from osediff_video.images.geometry import read_geometry
+from osediff_video.images.whole_picture import remove_previews
 from osediff_video.job.companions.finding import AUDIO, TIMED
 from osediff_video.job.result_record import ResultRecord
 from osediff_video.media.cut import WHOLE, Cut
@@ -38,6 +41,8 @@ from osediff_video.types.geometry import ROTATIONS
 VOBSUB = b"\0\0\1\xba"
 """Begins a .sub of images, whose times are in its .idx."""
 
+THUMBNAIL = ".thm"
+
 PICTURE_SUBTITLES = ".sup", ".mks"
 
 
@@ -61,6 +66,11 @@ class Shape:
     is_cropped: bool = False
     rotate: int = 0
 
+    @property
+    def hides_picture(self) -> bool:
+        """Return whether a crop has removed more than bars."""
+        return self.is_cropped and not (self.window and self.window.of_bars)
+
     def to_json(self) -> dict[str, Any]:
         times = {name: None if time is None else str(time) for name, time in asdict(self.cut).items()}
         return asdict(self) | {"cut": times}
@@ -70,7 +80,7 @@ class Shape:
         suffix = companion.suffix.lower()
         has_times = self.cut == earlier.cut or not (self.cut.changes_times or earlier.cut.changes_times)
         has_places = suffix not in PICTURE_SUBTITLES or self.window == earlier.window
-        return has_times and has_places and suffix != ".xmp"  # which depends on the size too
+        return has_times and has_places and suffix not in (".xmp", THUMBNAIL)  # XMP depends on the size too
 
 
 class Adaptation(NamedTuple):
@@ -113,6 +123,8 @@ def adapt(companion: Path, adaptation: Adaptation) -> Path | None:
     suffix = companion.suffix.lower()
     with open_input(companion) as file:
         head = file.read(len(VOBSUB))
+    if suffix == THUMBNAIL and shape.hides_picture:
+        return blank_thumbnail(read_input(companion), Path(tempfile.mkdtemp(dir=scratch), "adapted"))
     has_geometry = suffix == ".xmp" and result.is_file()
     has_other_times = suffix in TIMED and cut.changes_times and head != VOBSUB
     has_other_places = suffix in PICTURE_SUBTITLES and shape.window is not None
@@ -131,11 +143,30 @@ def adapt(companion: Path, adaptation: Adaptation) -> Path | None:
     return folder / "adapted" if data else None
 
 
+def blank_thumbnail(data: bytes, target: Path) -> Path:
+    """Write a black JPEG with the EXIF of a camera's thumbnail, which holds the video's date. Raises ValueError."""
+    try:
+        exif = Image.open(io.BytesIO(data)).info.get("exif")
+    except UnidentifiedImageError as error:
+        raise ValueError("it may show what the crop removes") from error
+    Image.new("L", (16, 16)).save(target, "JPEG", exif=remove_previews(exif)[0] if exif else b"")
+    return target
+
+
 def describe_limit(companion: Path, adaptation: Adaptation) -> list[str]:
-    """Return a note on what `adapt` leaves as it is."""
-    if companion.suffix.lower() != ".idx" or adaptation.shape.window is None:
-        return []
-    return [f"the pictures of {companion.name} do not follow the crop; those in a .mks file would"]
+    """Return a note on what a crop takes from a companion, or leaves as it is."""
+    suffix = companion.suffix.lower()
+    shape = adaptation.shape
+    if suffix == ".idx" and shape.window:
+        return [f"the pictures of {companion.name} do not follow the crop; those in a .mks file would"]
+    is_thumbnail = suffix == THUMBNAIL and shape.hides_picture
+    if is_thumbnail or (suffix == ".xmp" and shape.is_cropped and has_pictures(read_input(companion))):
+        return [f"the copy of {companion.name} lacks its picture, which may show what the crop removes"]
+    return []
+
+
+def has_pictures(xmp: bytes) -> bool:
+    return len(remove_pictures(xmp)) < len(xmp)
 
 
 def measure_change(source: Path, target: Path) -> Change:

@@ -110,8 +110,9 @@ class FolderRecords(Records):
 
     def add_corrections(self, task: Task) -> Settings:
         """Return what is asked, with the corrections of the source's earlier result. Raises OSError or OseDiffError."""
-        earlier = self._read_earlier(task)
-        corrections = self.comparison.recall(earlier, task.is_image) if earlier else {}
+        if (earlier := self._read_earlier(task)) is None:
+            return self.asked.select_for(task.is_image)
+        corrections = self.comparison.recall(earlier, task.is_image)
         return self.asked.keep(turn_corrections(corrections, self.asked, task.source, task.is_image), task.is_image)
 
     def _read_earlier(self, task: Task) -> Restored | None:

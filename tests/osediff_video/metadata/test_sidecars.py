@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from PIL import Image
+from PIL import ExifTags, Image
 
 from osediff_video.job.companions.repeat import update_companions
 from osediff_video.job.result_record import ResultRecord
@@ -75,3 +75,13 @@ def test_a_video_takes_the_files_of_its_camera_along(folders):
     update_companions(ResultRecord(), source, target, VideoOptions())
     assert {path.name for path in folders[1].iterdir()} == {"a.mp4", "a.THM", "aM01.XML", "a.mp4.xmp"}
     assert b'stDim:w="128"' in target.with_name("a.mp4.xmp").read_bytes()
+
+
+def test_a_cameras_thumbnail_keeps_only_its_date_after_a_crop(folders):
+    source, target = write_video(folders[0] / "a.mov", [0]), write_video(folders[1] / "a.mp4", [0])
+    exif = Image.Exif()
+    exif[ExifTags.Base.DateTime] = "2009:07:14 12:00:00"
+    Image.new("RGB", (160, 120), "red").save(source.with_suffix(".THM"), "JPEG", exif=exif)
+    update_companions(ResultRecord(), source, target, VideoOptions(crop="16x16+0+0"))
+    with Image.open(target.with_suffix(".THM")) as copied:
+        assert copied.getextrema() == (0, 0) and copied.getexif() == exif
