@@ -74,13 +74,14 @@ EXAMPLES = {
 def upscale(
     sources: tuple[Path, ...], output: Path | None, dry_run: bool, as_json: bool, segments: range | None, **values: Any
 ) -> None:
-    """Upscale each SOURCE: a video, a folder of videos, or an image sequence (a folder, or in/%06d.png).
+    """Upscale each SOURCE: a video, an image, a folder of videos, or an image sequence (a folder, or in/%06d.png).
 
     in.mp4 becomes in_x4.mp4, with its timestamps, audio and subtitles. After an interruption, the same command resumes.
-    A single image is upscaled as by the command `image`.
     """
     library = pop_library(values)
     images, videos = split_sources(sources, output)
+    if images and segments is not None:
+        raise click.UsageError(f"--segments takes one video, and {images[0]} is an image")
     has_succeeded = not images or upscale_images(images, has_videos=bool(videos))
     if videos:
         has_succeeded &= upscale_videos(videos, output, dry_run, as_json, segments, library, values)

@@ -318,7 +318,8 @@ def test_what_a_source_rules_out_gets_one_verdict(job, monkeypatch, write, setti
     assert {name: refusal in str(given) for name, given in early.items()} == dict.fromkeys(early, True)
 
     sources = ["in.mkv", "in.png"] if video == VideoOptions() else "in.mkv"
-    for planned in osediff_video.restore(sources, "out", model="fast", settings=settings).items:
+    strict = settings | {"strict": True}  # else it leaves HDR uncorrected
+    for planned in osediff_video.restore(sources, "out", model="fast", settings=strict).items:
         assert planned.state == "failed" and refusal in planned.summary
 
 
