@@ -135,8 +135,8 @@ class Queue:
     def is_paused(self) -> bool:
         """Return whether `pause_all` still holds anything; new batches are then paused too."""
         with self.changed:
-            paused = (entry for entry in self.entries.values() if entry.state == "paused")
-            return any(one.paused_with == PAUSE_ALL for one in (*self.batches, *paused))
+            reasons = {entry.paused_with for entry in self.entries.values() if entry.state == "paused"}
+            return PAUSE_ALL in reasons | {batch.paused_with for batch in self.batches}
 
     def add(self, request: Request, batch: Batch | None = None) -> Entry:
         """Queue a request.

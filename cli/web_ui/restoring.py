@@ -254,7 +254,7 @@ class Start:
         """Return the request under a free name that tells it from the other result: a (Best).mp4, a (x2).mp4."""
         target = Path(request.target)
         rival = self.open_jobs.get(request.target)
-        parts = describe_difference(request, rival and rival.request)
+        parts = describe_difference(request, rival.request if rival else None)
         numbered = ([*parts, f"version {number}"] for number in count(2))
         marks = map(", ".join, chain([parts] if parts else [], numbered))
         paths = (shorten_name(target, f" ({mark})") for mark in marks)

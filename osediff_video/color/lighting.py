@@ -38,7 +38,8 @@ MIN_WARM_SHARE = 0.02
 
 MIN_SUGGESTED_LIFT = 1.5
 NIGHT_MEDIAN = 0.04
-"""Below it, a picture is a night or a title."""
+NIGHT_WHITE = 0.2
+"""Below either, a picture is a night or a title."""
 MIN_SPREAD = 0.3
 """Of the midtones, as a share of their level. A dark program window has less."""
 
@@ -51,6 +52,7 @@ MIN_WHITE = 0.7
 MIN_LIT_SHARE = 0.6
 MIN_CAST_SPREAD = 1.5
 """Between the least and the most tinted parts. Water, sand and sepia have less."""
+SUNSET_WARMTH = 4.0
 NEAR_NEUTRAL = 0.35
 MAX_NEUTRAL_SHARE = 0.08
 SKY_RATIO = 2.5
@@ -104,8 +106,8 @@ def rate_skin(casts: Values, is_bright: NDArray[np.bool_], white_warmth: float) 
 
 def is_clearly_dark(tones: Tones) -> bool:
     """Return whether a picture is underexposed throughout. A night has lights, or is mostly black."""
-    low, median, high = np.quantile(tones.pixels.max(axis=1), (0.25, 0.5, 0.75))
-    has_midtones = median > NIGHT_MEDIAN and high - low > MIN_SPREAD * median
+    low, median, high, white = np.quantile(tones.pixels.max(axis=1), (0.25, 0.5, 0.75, 1 - WHITE_SHARE))
+    has_midtones = median > NIGHT_MEDIAN and white > NIGHT_WHITE and high - low > MIN_SPREAD * median
     return bool(has_midtones) and measure_lift(tones) >= MIN_SUGGESTED_LIFT
 
 
@@ -126,8 +128,9 @@ def is_clearly_tinted(tones: Tones) -> bool:
     luma = pixels @ LUMA
     bright = casts[luma >= np.median(luma)]
     is_neutral = np.hypot(bright[:, 0], 2 * bright[:, 1]) < NEAR_NEUTRAL  # a tint shows about twice as much
-    spread = np.ptp(np.quantile(casts[:, 0], (0.05, 0.95)))
-    return bool(is_neutral.mean() < MAX_NEUTRAL_SHARE and spread > MIN_CAST_SPREAD)
+    coolest, median, warmest = np.quantile(casts[:, 0], (0.05, 0.5, 0.95))
+    is_varied = warmest - coolest > MIN_CAST_SPREAD and median < SUNSET_WARMTH
+    return bool(is_varied and is_neutral.mean() < MAX_NEUTRAL_SHARE)
 
 
 def has_bright_sky(tones: Tones) -> bool:

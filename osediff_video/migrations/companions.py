@@ -17,8 +17,9 @@ def recover_cut(settings: Mapping[str, Any], source: Path) -> tuple[Cut, Window 
     values |= {name: settings[name] for name in ("slow_motion", "crop", "rotate") if settings.get(name)}
     if not values:
         return Cut(), None
-    deinterlace = settings["deinterlace"] if settings["deinterlace"] in get_args(Deinterlace) else "auto"
-    options = VideoOptions(deinterlace=deinterlace, **values)
+    if settings["deinterlace"] in get_args(Deinterlace):
+        values["deinterlace"] = settings["deinterlace"]
+    options = VideoOptions(**values)
     opened, _ = open_source(source, options)
     start_s = options.start_s
     if start_s:

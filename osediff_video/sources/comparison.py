@@ -173,7 +173,7 @@ class Comparison:
                 if (shown := next(firsts, None)) is None:
                     return
                 tick_s = self.first.info.time_base
-                passed_s = 0 if self.start_s is None else max(0, self.start_s - shown.pts * tick_s)
+                passed_s = Fraction(0) if self.start_s is None else max(Fraction(0), self.start_s - shown.pts * tick_s)
                 left_s += (shown.duration * tick_s - passed_s) * self.slowdown
             yield shown, frame
             left_s -= frame.duration * self.second.info.time_base

@@ -6,6 +6,7 @@ from pathlib import Path
 import av
 import numpy as np
 
+from osediff_video.files.suffixes import CONTAINERS
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.writing.encoder import last_packets
@@ -110,7 +111,7 @@ def packets(path: Path, kind: str, number: int = 0) -> list[tuple[Fraction, byte
 def copy(
     source: Path,
     target: Path,
-    encoding: Encoding = FAST,
+    encoding: Encoding | None = None,
     scale: float = 1.0,
     restart: bool = False,
     overwrite: bool = False,
@@ -118,6 +119,7 @@ def copy(
 ) -> Result:
     """The whole chain from file to file, with a plain resize for the model: at scale 1 no pixel changes on purpose."""
     options = {"temporal": "off", **options}
+    encoding = encoding or (FAST if Path(target).suffix in CONTAINERS.keys() - {".gif"} else Encoding())
     video, flags = VideoOptions(**options), {"restart": restart, "overwrite": overwrite}
     return upscale_video(source, target, PlainResize(scale), encoding, video, **flags)
 

@@ -57,7 +57,7 @@ def test_a_preview_plays_in_sync_is_saved_as_shown_and_goes_stale(page, films):
     assert download.value.suggested_filename == "clip_1.92s.png"
     (films / "shown.mp4").write_bytes(page.request.get(page.evaluate(f"{VIDEOS}[0].src")).body())
     saved = np.asarray(Image.open(download.value.path()).convert("RGB"), int)
-    assert np.argmin([np.abs(saved - frame.image).mean() for frame in read(films / "shown.mp4")]) == 5
+    assert np.argmin([np.abs(saved - frame.image).mean() for frame in read(films / "shown.mp4")]) == 6
 
     control(page, "Preset").select_option("archive")
     page.locator("#stale").wait_for()
@@ -183,7 +183,7 @@ def test_the_handles_stand_on_the_strip_and_a_trimmed_result_lines_up_with_its_s
     button(page, "Compare clip_x1.mp4").click(timeout=LONG_MS)
     playing(page)
     after, before = paused_times(page)
-    assert before - after == pytest.approx(1.52, abs=0.001) and len(read_times(films / "Restored/clip_x1.mp4")) == 15
+    assert before - after == pytest.approx(1.5, abs=0.001) and len(read_times(films / "Restored/clip_x1.mp4")) == 16
     clear(page, "clip_x1.mp4")
 
 

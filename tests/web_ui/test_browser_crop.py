@@ -188,4 +188,6 @@ def test_a_photograph_takes_its_own_crop_but_not_that_of_the_videos(page, films)
     page.locator("#result").wait_for()
     result = page.request.get(page.locator(".after img").evaluate("image => image.src")).body()
     assert np.array_equal(Image.open(io.BytesIO(result)), scan[20:60, 10:40])
+    until(page, "[...document.querySelectorAll('.pane img')].every((image) => image.complete)")
+    page.evaluate("new Promise(requestAnimationFrame)")  # the viewer takes its shape from the loaded images
     assert box(page, ".before img")["width"] / box(page, ".after img")["width"] == pytest.approx(WIDTH / 30, rel=0.02)

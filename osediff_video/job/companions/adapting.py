@@ -64,7 +64,7 @@ class Shape:
     cut: Cut = WHOLE
     window: Window | None = None
     is_cropped: bool = False
-    rotate: int = 0
+    rotate: str | None = None
 
     @property
     def hides_picture(self) -> bool:
@@ -104,7 +104,7 @@ def recall_shape(record: ResultRecord, source: Path, options: VideoOptions | Non
     if isinstance(record.settings, dict):
         settings = record.settings["settings"]
         cut, window = recover_cut(settings, source)
-    rotate = 0 if settings.get("keep_rotation") else settings.get("rotate") or 0
+    rotate = None if settings.get("keep_rotation") else VideoOptions(rotate=settings.get("rotate")).rotate
     return Shape(cut, window, bool(settings.get("crop")), rotate)
 
 

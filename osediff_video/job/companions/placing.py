@@ -37,7 +37,7 @@ class Companions:
         self.target = target
         self.source = source
         self.finished = finished
-        self.owners = Owners(target, source, finished and [finished])
+        self.owners = Owners(target, source, [finished] if finished else None)
         self.extracted: list[Companion] = []
         self.adaptation: Adaptation | None = None
         self.settled: set[Path] = set()  # what lies there stays
@@ -55,7 +55,7 @@ class Companions:
     ) -> None:
         """Do as `adapt_to` for a new result, under its present name."""
         assert self.source is not None
-        rotate = 0 if options.keep_rotation else options.rotate or 0
+        rotate = None if options.keep_rotation else options.rotate
         shape = Shape(cut, window, bool(options.crop), rotate)
         self.adapt_to(Adaptation(self.source, result, shape, scratch, options.strict))
 

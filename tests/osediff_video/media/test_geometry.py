@@ -7,7 +7,8 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from image_core.errors import MediaError, OutputError
+from image_core.errors import MediaError, OseDiffError, OutputError
+from osediff_video import upscale
 from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.media.probe import orientation_of, probe
 from osediff_video.media.reading.reader import VideoSource
@@ -261,7 +262,7 @@ def test_frames_out_of_deep_frames_are_sixteen_bit(tmp_path):
         write_image(source / f"{number}.png", ImageFile(image))
     copy(source, tmp_path / "frames")
     written = sorted((tmp_path / "frames").iterdir())
-    assert [path.name for path in written] == [f"frame_{n:08d}.png" for n in (1, 2, 3)]
+    assert [path.name for path in written] == ["0.png", "1.png", "2.png"]
     for path, image in zip(written, images, strict=True):
         assert np.array_equal(cv2.imread(str(path), cv2.IMREAD_UNCHANGED)[..., ::-1], image)
 
@@ -304,10 +305,10 @@ def test_edges_that_the_container_hides_stay_hidden(tmp_path):
     assert probe(tmp_path / "out.mp4").height == 38
 
 
-def test_an_image_is_sent_to_the_command_for_images(tmp_path):
+def test_an_image_does_not_become_a_video(tmp_path):
     Image.fromarray(sample_image(0)).save(tmp_path / "photo.jpg")
-    with pytest.raises(MediaError, match="osediff-video image"):
-        copy(tmp_path / "photo.jpg", tmp_path / "out.mkv")
+    with pytest.raises(OseDiffError, match=r"out\.mkv"):
+        upscale(tmp_path / "photo.jpg", tmp_path / "out.mkv", model="none")
 
 
 def test_the_parts_of_a_dvd_are_better_joined(tmp_path):

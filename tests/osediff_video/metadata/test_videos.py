@@ -38,7 +38,7 @@ def convert(source, target, tv=False, **options):
         model="none",
         scale=None if "size" in options else 1,
         video=VideoOptions(deinterlace="off", **options),
-        encoding=Encoding(preset="ultrafast", tv=tv),
+        encoding=Encoding(preset=None if target.suffix == ".gif" else "ultrafast", tv=tv),
         planned=lambda plan: notes.extend([*plan.warnings, *(str(one) for one in plan.streams if one.lossy)]),
     )
     assert result.verification.ok

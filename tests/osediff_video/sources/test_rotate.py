@@ -149,7 +149,7 @@ def test_a_crop_applies_to_photographs_that_are_given_alone(tmp_path, is_preset)
     from_python = upscale_image(PICTURE, model="none", scale=1, preset=preset)
     for result in (read_frame(tmp_path / "b.png"), read_frame(tmp_path / "out" / "a.png"), from_python):
         assert np.array_equal(result, PICTURE[4:34, 2:22])
-    assert "other options" in run(*restoring)
+    assert ("other options" if is_preset else "1 finished") in run(*restoring)  # a typed crop stays with the file
     assert "--crop: without effect" not in run("probe", source, *AS_IT_IS, *given)
 
 
