@@ -156,7 +156,6 @@ def test_a_split_job_gives_the_bits_of_a_whole_run(words, tmp_path):
 @chains(
     range(5),
     ["no cuts for the blend", "after the restoration", "deinterlaced", "adcsr", "pisa-sr", "seedvr2"],
-    gating=["after the restoration"],
 )
 def test_every_kind_of_run_gives_the_same_bits(words, tmp_path):
     pytest.importorskip("ray", reason="needs ray: pip install '.[cluster]'")

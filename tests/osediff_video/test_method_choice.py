@@ -33,7 +33,7 @@ def run(clip, name, *options):
     return outcome.output
 
 
-@pytest.mark.integration
+@pytest.mark.slow
 def test_on_a_gpu_lite_blends_the_latent_of_every_frame_and_a_job_keeps_that(tmp_path):
     command = [sys.executable, "-m", "tests.support.pretended_method"]
     done = subprocess.run(command, cwd=tmp_path, env=ENVIRONMENT, capture_output=True, text=True, timeout=600)

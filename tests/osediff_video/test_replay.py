@@ -31,7 +31,7 @@ def check_replayed(results):
     assert {name for name, (is_equal, replays) in results.items() if not is_equal or replays < 50} == set()
 
 
-@pytest.mark.integration
+@pytest.mark.slow
 def test_a_frame_is_replayed_in_few_operations_and_a_shortage_loses_none(tmp_path):
     """One process does it all, since starting one takes as long as a part."""
     parts = "mistakes", EAGER, COUNT, "ladder", "image", "owner"
