@@ -31,6 +31,7 @@ def limit_channel(source: NDArray[Any], result: NDArray[Any]) -> NDArray[Any]:
     highest = cv2.dilate(source, SQUARE)
     contrast = highest - lowest
     floor = np.maximum(cv2.subtract(lowest, contrast), np.minimum(lowest, BLACK))
+    floor = np.where(highest > WHITE, lowest, floor)  # or a highlight gets a dark halo
     ceiling = np.minimum(cv2.add(highest, contrast), np.maximum(highest, WHITE))
     floor, ceiling = (cv2.resize(bound, size, interpolation=cv2.INTER_NEAREST_EXACT) for bound in (floor, ceiling))
     result = result.clip(floor, ceiling)

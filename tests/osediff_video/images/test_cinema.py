@@ -173,4 +173,4 @@ def test_a_highlight_gets_its_energy_and_no_overshoot():
     noise = np.random.default_rng(0).integers(-500, 500, (24, 24, 3))
     result = to_light(keep_highlights(source, (source.repeat(2, 0).repeat(2, 1) + noise).astype(np.uint16)))
     assert result.max() <= 16.01 and result[8:16, 8:16].mean() == pytest.approx(16, rel=0.02)
-    assert np.ptp(result[:6]) == 0
+    assert np.ptp(result[:6]) == 0 and result.min() == pytest.approx(0.18, rel=0.01)
