@@ -169,11 +169,8 @@ class Actions:
         """Return the path of the output: the typed name, or the usual one, numbered if taken. Raises OutputError."""
         stem, suffix = split_name(usual)
         typed_stem, typed_suffix = split_name(controls.name.strip())
-        suffix = (
-            (controls.image_format if suffix in (".png", *CINEMA_IMAGES) else controls.container)
-            or typed_suffix
-            or suffix
-        )
+        chosen_suffix = controls.image_format if suffix in (".png", *CINEMA_IMAGES) else controls.container
+        suffix = chosen_suffix or typed_suffix or suffix
         folders = self.folders.choose_output(controls.folder)
         if typed_stem:
             return shorten_name(folders.writable(typed_stem + suffix))

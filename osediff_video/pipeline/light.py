@@ -11,7 +11,7 @@ from collections.abc import Generator, Iterator
 from contextlib import closing
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
-from itertools import islice
+from itertools import chain, islice
 
 import numpy as np
 
@@ -154,9 +154,9 @@ class LightTracker:
     scenes: SceneOverrides
 
     def mark_frames(self, frames: Iterator[Frame]) -> Iterator[Frame]:
-        is_file = self.plan.info.path != PIPE and self.plan.info.container != "arrays"
+        follow = self.follow_stream if self.plan.info.path == PIPE else self.follow_file
         is_due = False
-        for frame in self.follow_file(frames) if is_file else self.follow_stream(frames):
+        for frame in follow(frames):
             is_due |= frame.index == 0
             if is_due and not sample_tones(frame.image, frame.alpha).is_flat:  # a video may begin in black
                 is_due = False
@@ -168,14 +168,13 @@ class LightTracker:
     def follow_file(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         plan = self.plan
         track = LightTrack(plan.info)
-        if (frame := next(frames, None)) is None:
+        if (first := next(frames, None)) is None:
             return
-        around = read_around(plan, plan.info.since_start(frame.pts))
+        around = read_around(plan, plan.info.since_start(first.pts))
         with closing(prefetch(around, MOST_DECODED)) as ahead:
-            while frame:
+            for frame in chain([first], frames):
                 track.read_for(plan.info.since_start(frame.pts), ahead)
                 yield mark_frame(frame, track)
-                frame = next(frames, None)
 
     def follow_stream(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         """Follow a source that can be read only once, by the few frames that may be held back."""

@@ -98,7 +98,7 @@ class FolderRecords(Records):
             suggestions=[list(suggestion) for suggestion in drop_decided(suggestions, asked)],
             notes=list_notes(item, planned, record, notes),
             duration_s=0.0 if task.is_image else float(probe(written).duration_s or 0),
-            is_hdr=is_hdr(item.source, task.is_image),
+            is_hdr=planned.plan.info.color.is_hdr if planned.plan else is_hdr(item.source, task.is_image),
         )
         remove_pictures(self.output, task.target)
         return replace(record, restored=restored)
