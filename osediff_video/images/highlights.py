@@ -13,7 +13,7 @@ from osediff_video.types import ImageArray
 
 WHITE, TWICE_WHITE = to_codes(np.array([1.0, 2.0])).tolist()
 SQUARE = np.ones((3, 3), np.uint8)
-ITERATIONS = 3
+ITERATIONS = 12
 
 
 def keep_highlights(source: ImageArray, result: ImageArray) -> ImageArray:
@@ -41,5 +41,6 @@ def limit_channel(source: NDArray[Any], result: NDArray[Any]) -> NDArray[Any]:
     for _ in range(ITERATIONS):  # back-projection: the mean light under a source pixel becomes that pixel's
         mean = cv2.resize(to_light(result), source.shape[::-1], interpolation=cv2.INTER_AREA)
         error = weight * (source - to_codes(mean).astype(np.float32))
-        result = cv2.add(result, cv2.resize(error, size), dtype=cv2.CV_16U).clip(floor, ceiling)
+        error = cv2.resize(error, size, interpolation=cv2.INTER_NEAREST_EXACT)  # a blend would leak to the neighbours
+        result = cv2.add(result, error, dtype=cv2.CV_16U).clip(floor, ceiling)
     return result

@@ -134,6 +134,18 @@ def test_the_default_model_keeps_a_highlight_of_16_and_leaves_empty_pixels_empty
         assert not result[:, 76:].any() and (result[:, :68, 3] == 1).all()
 
 
+def test_small_highlights_keep_their_level_at_x4():
+    light = np.dstack([sample_image(0, 32, 48) / 600, np.ones((32, 48))]).astype(np.float16)
+    patches = {1: 4, 4: 28}  # by their width, where they begin; one of 2 pixels loses 7 %, as the manual says
+    for width, left in patches.items():
+        light[8 : 8 + width, left : left + width, :3] = 16
+    write_shot(".exr", lambda path, number: write_exr(path, light, number))
+    run("image", "in/shot.1001.exr", "-o", "one.exr", "--scale", 4)
+    result = read_file("one.exr")[0].astype(float)
+    for width, left in patches.items():
+        assert result[32 : 32 + 4 * width, 4 * left : 4 * (left + width), :3].mean() == pytest.approx(16, rel=0.05)
+
+
 def test_small_colour_bars_pass_the_verification_as_a_video():
     bars = np.repeat([[[int(bit) for bit in f"{number:03b}"] for number in range(8)]], 12, 1).repeat(64, 0) * 65535
     write_shot(".dpx", lambda path, _: write_image(path, ImageFile(bars.astype(np.uint16))))
