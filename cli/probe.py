@@ -116,6 +116,8 @@ def probe_image(task: Task, output: Path | None, settings: ProbeSettings) -> Non
     from osediff_video.workflow.inspect.look_advice import advise_look
     from osediff_video.workflow.inspect.probe import plan_single_image
 
+    task = settings.verdicts.complete(task)
+    settings = replace(settings, loading=settings.loading | {"model": task.model})
     place = find_existing_parent(output) if output and task.creates_folder else output
     image = plan_single_image(task.source, place, task.options.scale, task.video, overwrite=True)
     shown = replace(image, target=output / image.target.name) if output and task.creates_folder else image

@@ -89,6 +89,15 @@ def _own_cache(tmp_path_factory):
         yield
 
 
+@pytest.fixture(autouse=True, scope="session")
+def _own_models(request, tmp_path_factory):
+    # an installed best or sd21 would change the default model
+    with pytest.MonkeyPatch.context() as patch:
+        if not any(item.get_closest_marker("weights") for item in request.session.items):
+            patch.setenv("XDG_DATA_HOME", str(tmp_path_factory.mktemp("data")))
+        yield
+
+
 @pytest.fixture(scope="session")
 def shared():
     if not SHARED.is_dir():

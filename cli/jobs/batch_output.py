@@ -107,7 +107,7 @@ class Printer(Listener):
             self.show_skipped(outcome)
         elif outcome.state == MADE_EARLIER and task.is_image:
             self.show_finished_image(task)
-        elif outcome.state == MADE_NOW and not (self.as_json or task.split):
+        elif outcome.state == MADE_NOW and not (self.as_json or task.split or task.is_image):
             suggest_best_once(outcome.model)
 
     def show_image(self, outcome: Outcome) -> None:

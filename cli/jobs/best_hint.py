@@ -1,4 +1,4 @@
-"""Tell users of the bundled models about the model `best`."""
+"""Tell those who upscale videos with the bundled models about the model `best`."""
 
 from contextlib import suppress
 
@@ -10,7 +10,7 @@ from image_core.models.catalogue import advise_best
 
 
 def suggest_best_once(model: str) -> None:
-    """Print the hint after a user's first job on a terminal. model: the one that ran."""
+    """Print the hint after a user's first video on a terminal. model: the one that ran."""
     if not has_terminal() or not (EMBEDDED / model / "bundle.json").is_file():
         return
     marker = platformdirs.user_state_path("osediff", appauthor=False) / "best-suggested"

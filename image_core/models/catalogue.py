@@ -100,21 +100,22 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
     for meant in (AUTOMATIC.get(name), name):
         if meant in known:
             return read_bundle(known[meant])
-    if name.lower() == NO_MODEL.config.name and not (Path(name) / "bundle.json").is_file():
+    is_bundle = (Path(name) / "bundle.json").is_file()
+    if name.lower() == NO_MODEL.config.name and not is_bundle:
         return NO_MODEL
+    if name in usable_names() and not is_bundle:  # a folder of photographs may be called best too
+        return as_chain(read_bundle(known[entries()[name].installed_as]), entries()[name])
     if Path(name).is_dir():
         return read_bundle(Path(name))
     if Path(name).is_file() or Path(name).suffix.lower() in MODEL_FILES:
         from image_core.models.community import read_model_file
 
         return read_model_file(Path(name))
-    if name.lower() in ("auto", *AUTOMATIC, *known):
+    if name.lower() in ("auto", *AUTOMATIC, *usable_names()):
         return find_model(name.lower(), report, device)
     if name.lower() == FACES:
         raise ModelNotFoundError(f"{FACES} is no upscaler; to restore faces, add --faces without a value")
     if entry := entries().get(name.lower()):
-        if entry.installed_as in known:
-            return as_chain(read_bundle(known[entry.installed_as]), entry)
         if entry.needs_torch:
             require_torch_for_model(name)
         raise ModelNotFoundError(
@@ -167,8 +168,13 @@ def advise_best() -> str:
     """Return what a user has to do to run the model `best`."""
     if BEST in usable_names():
         return f"add --model {BEST}"
+    return f"{advise_pulling_best()} and add --model {BEST}"
+
+
+def advise_pulling_best() -> str:
+    """Return the command that downloads the model `best`, with the size."""
     megabytes = entries()[BEST].download_bytes / 1e6
-    return f"run `osediff-video models pull {BEST}` once ({megabytes:.0f} MB) and add --model {BEST}"
+    return f"run `osediff-video models pull {BEST}` once ({megabytes:.0f} MB)"
 
 
 def require_torch_for_model(name: str) -> None:

@@ -10,7 +10,7 @@ from typing import Any, cast
 
 from image_core.kernel.choice import NO_KERNEL
 from image_core.kinds import ONNX
-from image_core.models.catalogue import NO_MODEL, find_model, installed, resolve_tier
+from image_core.models.catalogue import NO_MODEL, find_model, resolve_tier, usable_names
 from image_core.models.prefilters import find_prefilters
 from image_core.models.read_capabilities import read_capabilities
 from image_core.options.arguments import AnyPath, check_arguments
@@ -42,7 +42,7 @@ def load_upscaler(
     """Load a model once, for many calls.
 
     model: a name such as "fast", "standard" or "best", a bundle folder, or a community model (PyTorch weights or
-        ONNX). "auto", which is "standard", is sd21 where it is installed and has a GPU, else lite-x2 up to a factor
+        ONNX). "auto" is "standard" here: sd21 where it is installed and has a GPU, else lite-x2 up to a factor
         of 3 and lite above. "auto-crisp" never takes sd21, and "auto-faithful" takes the faithful models.
         An `nn.Module` or a descriptor of spandrel is copied, and runs on torch at its own scale unless one is set. It
         maps (1, 3, H, W) in 0 to 1 to the same, a whole number of times as large. An `OSEDiffPipeline` runs with its
@@ -87,7 +87,7 @@ def load_upscaler(
             "precision": precision,
             "engine": engine,
         }
-        is_path = os.path.exists(name) and resolve_tier(name) not in installed()  # noqa: PTH110 - never raises
+        is_path = os.path.exists(name) and resolve_tier(name) not in usable_names()  # noqa: PTH110 - never raises
         return make_reloadable(upscaler, Path(name).absolute() if is_path else name), announcement
 
     def load_parts(name: str, settings: UpscaleOptions | None) -> tuple[Upscaler, str]:

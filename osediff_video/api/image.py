@@ -27,6 +27,7 @@ from osediff_video.api.presets import Arguments
 from osediff_video.files.target import default_image_target
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
+from osediff_video.planning.image_model import UNNAMED, choose_image_model
 from osediff_video.planning.order import Order
 from osediff_video.sources.names import resolved_label
 from osediff_video.stage import Stage, checked_stages
@@ -93,6 +94,11 @@ class ImageCall:
         call = self.call
         factor = factor_between(source_size, result_size)
         is_published = self.as_published is not None
+        if call.model == UNNAMED:
+            chosen = choose_image_model(call.options, *call.backend, needs_latent=is_published)
+            call = replace(call, model=chosen.name)
+            if chosen.message:
+                call.report(chosen.message)
         is_sized = bool(call.video.size)
         model = call.load_model(factor, is_video=False, any_factor=is_sized, as_published=is_published, source=source)
         self.result_size = result_size
@@ -110,7 +116,7 @@ class ImageCall:
         else:
             output = as_path(target, "target")
         order = Order(source, output, scale, options=video, overwrite=overwrite, stages=self.stages)
-        order = replace(order, keeps_private=target is None)
+        order = replace(order, keeps_private=target is None, has_default_model=self.call.model == UNNAMED)
         return output, run_image(order, partial(self.load_model, source=source), self.as_published)
 
 
@@ -150,13 +156,15 @@ def upscale_image(
 
     source: an image or a batch; or a file, as its path, its bytes or an open binary file.
     target: path of the result, for a source that is a path; None is NAME_x4.png beside it.
+    model: as in `upscale`, but "auto" is best where that is installed and takes the options, unless sd21 runs on a GPU.
+        "standard" keeps the bundled models.
     as_published: follow OSEDiff's published test code; needs sd21 with a tagger, and refuses other settings.
     record: write provenance metadata to the XMP.
     strict: refuse a file of which something would be lost.
     preset: as in `upscale`; its model and its settings for images apply.
     progress: called with the finished share, 0 to 1. An exception that it raises cancels the work.
     rotate, crop: as in `VideoOptions`.
-    model, scale, size, overwrite, options, device, precision, engine, report, stages: as in `upscale`.
+    scale, size, overwrite, options, device, precision, engine, report, stages: as in `upscale`.
 
     Returns for bytes the bytes of a file in the same format (PNG for GIF or HEIC), and for an open file a `BytesIO`.
     A PIL image with a palette, or in CMYK, comes back as RGB or RGBA.

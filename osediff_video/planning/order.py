@@ -39,6 +39,7 @@ class Order:
     split: None is the whole job.
     keeps_private: the user has named no place, so the result of a private source is private.
     copies_companions: the subtitles and other files beside the source follow it.
+    has_default_model: the user has named none for an image, so a result of any default counts.
     """
 
     source: Path
@@ -53,6 +54,7 @@ class Order:
     split: Split | None = None
     keeps_private: bool = False
     copies_companions: bool = True
+    has_default_model: bool = False
 
     @property
     def has_private_result(self) -> bool:

@@ -10,7 +10,7 @@ from typing import NamedTuple, cast
 
 from image_core.bundle import read_bundle
 from image_core.images import ImageArray, factor_between
-from image_core.models.catalogue import EMBEDDED, find_model
+from image_core.models.catalogue import BEST, EMBEDDED, find_model
 from image_core.models.identity import weights_digest
 from image_core.options.upscale import AsPublished, UpscaleOptions
 from image_core.reporting.activity import announce, doing
@@ -35,6 +35,11 @@ from osediff_video.sources.identity import hash_files
 from osediff_video.sources.still_image import frame_image, read_source_image
 
 DEFAULTS = UpscaleOptions()
+
+type ModelKey = list[str] | str
+"""The name of a model in a list, or its identity, which depends on its weights."""
+
+DEFAULT_MODELS: tuple[ModelKey, ...] = (["lite"], [BEST])
 
 
 class ImageResult(NamedTuple):
@@ -74,7 +79,7 @@ def run_image(
 
     announce("upscaling")
     log_plan(source, source_size, target, size, model.for_factor(factor_between(source_size, size)).name)
-    settings = hash_settings(order, model, as_published)
+    settings = hash_settings(order, model, as_published, list_model_keys(order, model)[0])
     record = ResultRecord(content, source.name, settings=settings, has_user_code=has_user_code(order, model))
     companions = Companions(target, source)
     with tempfile.TemporaryDirectory() as scratch:
@@ -98,7 +103,8 @@ def run_image(
 
 def is_image_finished(earlier: ResultRecord, order: Order, model: Upscaler, as_published: AsPublished | None) -> bool:
     """Do as `is_finished` for an image."""
-    has_settings = bool(earlier.settings) and earlier.settings == hash_settings(order, model, as_published)
+    hashes = [hash_settings(order, model, as_published, key) for key in list_model_keys(order, model)]
+    has_settings = bool(earlier.settings) and earlier.settings in hashes
     return is_finished(earlier, [order.source], order.target, has_settings, has_user_code(order, model))
 
 
@@ -106,11 +112,19 @@ def has_user_code(order: Order, model: Upscaler) -> bool:
     return bool(order.stages) or model.has_user_code
 
 
-def hash_settings(order: Order, upscaler: Upscaler, as_published: AsPublished | None) -> str:
+def list_model_keys(order: Order, upscaler: Upscaler) -> list[ModelKey]:
+    """Return the models whose results count for a job. The first is recorded."""
+    keys: list[ModelKey] = [bundled_names(upscaler)[:1] or upscaler.identity]
+    if upscaler.name == BEST:
+        keys.insert(0 if order.has_default_model else 1, [BEST])
+    return [*keys, *DEFAULT_MODELS] if order.has_default_model else keys
+
+
+def hash_settings(order: Order, upscaler: Upscaler, as_published: AsPublished | None, model: ModelKey) -> str:
     """Return the hash of what the user asked for; empty if it cannot hold that.
 
-    Defaults, the settings of a bundled preset and the weights of a bundled model are left out: a release may change
-    them.
+    Defaults, the settings of a bundled preset and the weights of a bundled or default model are left out: a release
+    may change them.
     """
     if as_published or order.stages or order.options.uncertainty:
         return ""
@@ -120,7 +134,6 @@ def hash_settings(order: Order, upscaler: Upscaler, as_published: AsPublished | 
     options = vars(upscaler.options) | {"batch": None, "strength": upscaler.options.base_strength}
     asked = {name: value for name, value in options.items() if value != usual[name]}
     asked |= {name: value for name in ("rotate", "crop") if (value := getattr(order.options, name))}
-    model = bundled_names(upscaler)[:1] or upscaler.identity
     text = json.dumps([asked, preset, order.options.size, order.options.record, model], sort_keys=True)
     return hashlib.sha256(text.encode()).hexdigest()[:16]
 

@@ -33,11 +33,13 @@ const timeOf = (one) => one.seenAt ?? one.start ?? 0;
 /** A preview of another part or shape of the frame gives way to the source, on which the crop is drawn. */
 const framingOf = () => JSON.stringify([file.inherits, ...['crop', 'options.aspect', 'options.rotate'].map((name) => getSettings(file)[name])]);
 const sorted = (values) => Object.entries(values).sort();
+/** The settings of a file, with what decides the default model of a photograph. */
+const settingsOf = (one) => ({ ...getSettings(one), ...one.kind === 'photo' && { hasBest: models.hasBest() } });
 /** Everything that a preview and its estimate depend on. A comparison of models does not depend on the chosen one. */
-const keyOf = (one, compared) => JSON.stringify([sorted({ ...getSettings(one), ...compared && { model: '' } }), one.inherits, one.trim ? [one.start, one.end] : null]);
+const keyOf = (one, compared) => JSON.stringify([sorted({ ...settingsOf(one), ...compared && { model: '' } }), one.inherits, one.trim ? [one.start, one.end] : null]);
 /** Everything that the live frame depends on; it is not encoded. */
 function markFrame(one) {
-  const values = sorted(getSettings(one)).filter(([name]) => settings.controls[name]?.group !== 'Output');
+  const values = sorted(settingsOf(one)).filter(([name]) => settings.controls[name]?.group !== 'Output');
   return { source: one.source, start: one.start, at: timeOf(one), framing: framingOf(), key: JSON.stringify([values, one.inherits]) };
 }
 
@@ -49,7 +51,7 @@ function render() {
   const valid = plan && !plan.refused;
   const seen = valid && live.hasMarks(markFrame(file)) && live.getFrame().light;  // Auto follows the light of a video
   settings.show(getSettings(file), seen ? { ...plan, light: seen } : plan ?? general, planning);
-  models.showChosen(Boolean(valid) && !busy, planning ? undefined : plan?.model);
+  models.showChosen(Boolean(valid) && !busy, planning ? undefined : plan?.model, file?.kind === 'photo');
   $('analyzing').hidden = !file || Boolean(plan);
   Object.assign($('crop-draw'), { disabled: !plan?.frame, ariaPressed: drawing });
   timeline.show(file, result ? null : plan?.timeline, plan?.rotate ?? 0);
@@ -94,7 +96,7 @@ function renderViewer(staleClip) {
   const framed = planning ? { ...plan, crop: null } : plan;
   crop.show(shown || isTurning ? null : framed, drawing);
   live.updateFrame(plan && !(plan.refused || asked || drawing || busy) ? { ...requestOf(file), at: marks.at } : null, marks, planning);
-  viewer.markChosen(settings.getValue('model'));
+  viewer.markChosen(plan?.model === 'best' ? 'best' : settings.getValue('model'));
   $('comparison-close').hidden = !shown?.compared;
 }
 
@@ -344,7 +346,7 @@ presets.start(setup, () => workspace.getPresetSettings(file), (name) => {
   workspace.adoptPreset(file, name);
   inspect();
 });
-await models.start(setup, compareModels, render);
+await models.start(setup, compareModels, render, inspect);
 let first = true;  // of several files that are dropped together, the first is shown
 uploads.start(setup, {
   began: () => { say('notice'); first = true; },

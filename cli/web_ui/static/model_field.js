@@ -4,7 +4,9 @@ import { setText, splitDescription } from './model_rows.js';
 import * as settings from './settings.js';
 
 const OSEDIFF = 'sd21';
-const MAIN = ['lite-x2-small', 'auto', 'best', OSEDIFF];
+const BEST = 'best';
+const BUNDLED = 'auto-crisp';
+const MAIN = ['lite-x2-small', 'auto', BEST, OSEDIFF];
 const MORE = '';
 /** Why another model may run in the place of Standard. */
 const SUBSTITUTES = new Map([
@@ -18,6 +20,7 @@ const offerText = element('span');
 const offerButton = element('button');
 let models = [];
 let chosen;
+let isPhoto = false;
 let showsAll = false;
 let shownEntries = '';
 
@@ -41,22 +44,32 @@ export function start(reveal) {
   });
   offer.id = 'model-offer';
   offerButton.type = 'button';
-  offerButton.onclick = () => reveal(OSEDIFF);
+  offerButton.onclick = () => reveal(offerButton.value);
   offer.append(offerText, ' ', offerButton);
   $('model-about').replaceChildren(about, offer);
 }
 
-/** runs: the model that the plan takes, if there is a plan. activities: what is being downloaded, by name. */
-export function show(listed, runs, activities) {
+/** planned: {runs, isPhoto}, the model and the kind of the current file. activities: what is being downloaded, by name. */
+export function show(listed, planned, activities) {
+  const { runs } = planned;
+  ({ isPhoto } = planned);
   models = listed;
   chosen = settings.getValue('model');
-  fillList();
+  fillList(runs);
   addPrefilters();
   about.replaceChildren(...describeChosen(runs));
-  showOffer(activities[OSEDIFF]);
+  showOffer(activities);
 }
 
 const find = (name) => models.find((model) => model.name === name);
+
+export const hasBest = () => find(BEST)?.state === 'installed';
+
+/** A photograph gets Best unless a model is chosen, so Standard needs a value of its own there. */
+const prefersBest = () => isPhoto && hasBest();
+
+/** Return the value of the field that runs a model of the list. */
+export const getValueFor = (name) => (name === 'auto' && prefersBest() ? BUNDLED : name);
 
 /** A variant has the label of another entry, so it says how it differs. */
 const nameOf = (model) => (model.variant ? `${model.label} (${model.variant})` : model.label);
@@ -71,13 +84,14 @@ function labelEntry(model) {
 }
 
 /** Show the main choices and the user's own models, and the others on request. What a preset names has an entry while it is chosen. */
-function fillList() {
+function fillList(runs) {
   const select = settings.controls.model.field;
-  const entryOf = (model) => [labelEntry(model), model.name];
+  const entryOf = (model) => [labelEntry(model), getValueFor(model.name)];
   const isOffered = (model) => model.state === 'installed' && model.is_upscaler && !model.variant;
   const isMain = (model) => MAIN.includes(model.name) || (model.is_own && isOffered(model));
   const main = models.filter(isMain).map(entryOf);
   const others = models.filter((model) => !isMain(model) && isOffered(model)).map(entryOf);
+  if (prefersBest()) main.unshift([chosen === 'auto' && runs === BEST ? 'Auto: Best' : 'Auto', 'auto']);
   if (![...main, ...others].some(([, name]) => name === chosen)) {
     main.push(find(chosen) ? entryOf(find(chosen)) : [chosen, chosen]);
   }
@@ -109,6 +123,9 @@ function describeChosen(runs) {
   const model = find(chosen);
   if (!model || model.is_file) return [];
   const running = chosen === 'auto' && find(runs);
+  if (runs === BEST && running) {
+    return [element('strong', running.label), ' – The default for photographs. Standard is softer, and faster at 2x.'];
+  }
   const why = running && SUBSTITUTES.get(running.label);
   if (why) {
     return [element('strong', model.label), ` – Runs ${running.label} for this file, ${why}. ${describe(running)}`];
@@ -122,10 +139,14 @@ function describe(model) {
   return [model.description, terms, model.caution, failed].filter(Boolean).join(' ');
 }
 
-function showOffer(activity) {
-  const model = find(OSEDIFF);
+function showOffer(activities) {
+  const offersBest = isPhoto && (find(BEST)?.state === 'absent' || BEST in activities);
+  const model = find(offersBest ? BEST : OSEDIFF);
+  const activity = activities[model?.name];
   offer.hidden = !model || (model.state === 'installed' && !activity);
   if (offer.hidden) return;
-  setText(offerText, activity ? `OSEDiff – ${activity.text}` : 'OSEDiff, a large model for GPUs, is not installed.');
-  setText(offerButton, activity ? 'Show' : 'Get OSEDiff');
+  const reason = offersBest ? `Best makes photographs sharper, after a download of ${model.size}.` : 'OSEDiff, a large model for GPUs, is not installed.';
+  setText(offerText, activity ? `${model.label} – ${activity.text}` : reason);
+  setText(offerButton, activity ? 'Show' : `Get ${model.label}`);
+  offerButton.value = model.name;
 }

@@ -15,12 +15,17 @@ let files = [];
 let activities = {};  // what the server is doing, by the name of the model
 let isFollowing = false;
 let canCompare = false;
-let runs;
+let planned = {};
+let bestChanged = () => {};
 let findsGpu = false;  // which loads torch in the server, so it waits until the dialog is opened
 let lastRequest = 0;
 
-/** compare: called with the models that are ticked, each {value, label}. closed: called when the list closes. */
-export async function start(setup, compare, closed) {
+/**
+ * compare: called with the models that are ticked, each {value, label}. closed: called when the list closes.
+ * replan: called when Best, and with it the default for photographs, has come or gone.
+ */
+export async function start(setup, compare, closed, replan) {
+  bestChanged = replan;
   ({ models } = await api('models'));
   const known = new Set(models.map((model) => model.name));
   files = setup.models.filter(([, name]) => !known.has(name)).map(describeFile);
@@ -38,7 +43,7 @@ export async function start(setup, compare, closed) {
 }
 
 export function use(name) {
-  settings.set('model', name);
+  settings.set('model', field.getValueFor(name));
 }
 
 /** Take a model for the current file alone, or show where to download it. */
@@ -48,11 +53,13 @@ export function useForFile(name) {
   else reveal(name);
 }
 
-/** Describe the chosen model below its field. ready: a file is open that can be previewed. planned: what runs for it. */
-export function showChosen(ready, planned) {
+export const { hasBest } = field;
+
+/** Describe the chosen model below its field. ready: a file is open that can be previewed. runs: its model. */
+export function showChosen(ready, runs, isPhoto) {
   canCompare = ready;
-  runs = planned;
-  field.show(listAll(), runs, activities);
+  planned = { runs, isPhoto };
+  field.show(listAll(), planned, activities);
   showButtons();
 }
 
@@ -76,7 +83,7 @@ const showError = (error) => say('models-error', error.message);
 
 function listTicked() {
   const ticked = listEntries().filter((model) => rows.get(model.name)?.querySelector('input').checked);
-  return ticked.map((model) => ({ value: model.name, label: model.label }));
+  return ticked.map((model) => ({ value: field.getValueFor(model.name), label: model.label }));
 }
 
 function open() {
@@ -119,8 +126,10 @@ async function reload() {
   const request = lastRequest;
   const answer = await api(findsGpu ? 'models?gpu=1' : 'models');
   if (request !== lastRequest) return;  // a newer list may have overtaken this one
+  const hadBest = hasBest();
   models = answer.models;
   render();
+  if (hasBest() !== hadBest) bestChanged();
 }
 
 /** Show what the server is doing until nothing is left, and the new list whenever a download ends. */
@@ -175,7 +184,7 @@ function render() {
     if (!rows.has(model.name)) addRow(model.name);  // rows keep their place, and with it the keyboard focus
     fillRow(rows.get(model.name), model, activities[model.name], actions);
   }
-  field.show(listAll(), runs, activities);
+  field.show(listAll(), planned, activities);
   showButtons();
 }
 

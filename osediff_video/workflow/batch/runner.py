@@ -66,6 +66,7 @@ class Runner:
 
     def load_model(self, task: Task) -> Upscaler:
         """Return the model of a task. Raises as `load_upscaler`."""
+        task = self.verdicts.complete(task)
         self.verdicts.check(task)
         return self.models.load(task, self.listener.show_message)
 
@@ -190,6 +191,7 @@ class Runner:
             reason = look(task.source, self.only_below)[1] or ""
         if reason:
             return Outcome(task, "skipped", reason)
+        task = self.verdicts.complete(task)
         earlier = self.records.find(task, partial(self.load_model, task))
         if earlier is None:
             check_task(task)

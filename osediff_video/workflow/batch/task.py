@@ -28,7 +28,7 @@ class Task:
 
     source, target, model, options, encoding, overwrite, restart: as in `upscale`. A loaded model has its own
         options, and `options` gives only the scale.
-    is_image: the source is one image.
+    is_image: the source is one image. The model "auto" is then chosen as in `upscale_image`.
     video: as in `upscale`; an image uses `size`, `record`, `strict` and `keep_date`.
     creates_folder: create the target's folder if it is missing.
     copies_subtitles: the subtitles and other companions of the source follow it.
@@ -82,7 +82,11 @@ class Task:
         video = replace(self.video, uncertainty=str(self.uncertainty[0])) if self.uncertainty else self.video
         order = Order(self.source, self.target, self.options.scale, self.encoding, video, self.overwrite, self.restart)
         return replace(
-            order, split=self.split, keeps_private=self.keeps_private, copies_companions=self.copies_subtitles
+            order,
+            split=self.split,
+            keeps_private=self.keeps_private,
+            copies_companions=self.copies_subtitles,
+            has_default_model="model" in self.derived,
         )
 
     def prepare_folder(self) -> None:

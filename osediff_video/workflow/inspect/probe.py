@@ -20,6 +20,7 @@ from osediff_video.job.default_scale import choose_scale
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.parsing import to_fraction
 from osediff_video.options.video import VideoOptions
+from osediff_video.planning.image_model import UNNAMED, choose_image_model
 from osediff_video.planning.order import Order
 from osediff_video.planning.output_format import output_size, square_size
 from osediff_video.planning.plan import VideoPlan, deciding_factor, plan_video
@@ -110,6 +111,8 @@ def resolve_plan(
     """Do as `resolve_job` for a planned source. video: in place of the plan's settings; an image has none."""
     factor = compute_factor(plan)
     if isinstance(plan, ImagePlan):
+        if model == UNNAMED:
+            model = choose_image_model(options or UpscaleOptions()).name
         return resolve_job(model, options, factor=factor, source=plan.source)
     return resolve_job(model, options, video or plan.options, factor=factor, source=plan.path, target=plan.target)
 

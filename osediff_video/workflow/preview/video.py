@@ -37,6 +37,7 @@ from osediff_video.options.encoding import Encoding
 from osediff_video.options.parsing import to_fraction
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.default_size import fit_factor
+from osediff_video.planning.image_model import UNNAMED, choose_image_model
 from osediff_video.planning.order import Order
 from osediff_video.planning.output_format import output_size
 from osediff_video.planning.plan import VideoPlan
@@ -103,7 +104,7 @@ def preview(
 
     source: a video, an image sequence or an image; never changed.
     folder: an existing, empty folder for the two files.
-    model: as in `upscale`.
+    model: as in `upscale` or `upscale_image`.
     at_s: where the sample begins, in seconds from the first frame; None is after a third.
     seconds: length of the sample.
     suffix: ending of the result that the disk space is estimated for.
@@ -129,6 +130,8 @@ def preview(
     target = output / f"sample{suffix}"
     with passing_errors(progress) as call, reporting_activity(call, Progress(0, None, 0.0)) as reports:
         with doing("checking the settings"):
+            if is_image and model == UNNAMED:
+                model = choose_image_model(settings, *backend).name
             upscaler = load_for_job(
                 model, settings, of_video, None, backend, report, bool(video.size), source=origin, target=target
             )

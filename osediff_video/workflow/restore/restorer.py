@@ -3,7 +3,6 @@
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from functools import cached_property
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +15,7 @@ from osediff_video.files.target import shorten_name
 from osediff_video.job.companions.finding import check_apple_edits
 from osediff_video.job.result_store import locate_part
 from osediff_video.media.probe import probe
+from osediff_video.planning.image_model import UNNAMED
 from osediff_video.planning.presets import read_preset
 from osediff_video.planning.room import check_disk
 from osediff_video.sources.image_size import read_image_size
@@ -35,10 +35,10 @@ from osediff_video.workflow.restore.files import make_absolute
 from osediff_video.workflow.restore.hdr import spare_hdr
 from osediff_video.workflow.restore.matching import find_root
 from osediff_video.workflow.restore.originals import remember_root
-from osediff_video.workflow.restore.photos import choose_for_photo, takes_best
+from osediff_video.workflow.restore.photos import choose_for_photo
 from osediff_video.workflow.restore.pictures import write_pictures
 from osediff_video.workflow.restore.redo import build_redo
-from osediff_video.workflow.restore.settings import NO_PRESET, Settings
+from osediff_video.workflow.restore.settings import MODEL, NO_PRESET, Settings
 from osediff_video.workflow.restore.videos import choose_container, choose_for_video, list_losses
 
 
@@ -266,14 +266,17 @@ class Restorer:
 
     def _choose(self, task: Task, asked: Settings) -> Choice | None:
         if task.is_image:
-            choice: Choice | None = choose_for_photo(task.source, asked, self._uses_best)
+            choice: Choice | None = choose_for_photo(task.source, self._add_default_model(task, asked))
         else:
             choice = choose_for_video(task.source, task.target, asked, self.restart)
         return choice and spare_hdr(choice, task.source, task.is_image)
 
-    @cached_property
-    def _uses_best(self) -> bool:
-        return takes_best(self.asked)  # which lists the installed models
+    def _add_default_model(self, task: Task, asked: Settings) -> Settings:
+        if asked.names(MODEL) and asked.model_name != UNNAMED:
+            return asked
+        usual = replace(task, model=asked.model_name, options=asked.image)
+        chosen = self.runner.verdicts.choose_image_model(usual).name
+        return asked if chosen == asked.model_name else replace(asked, model=chosen)
 
     def _has_result(self, item: RestoreItem) -> bool:
         if item.state == "skipped" and item.target:
