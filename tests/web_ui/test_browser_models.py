@@ -5,6 +5,7 @@ import shutil
 import pytest
 
 from image_core.bundle import EMBEDDED
+from tests.cli.test_restore import write_photo
 from tests.support.browser import (
     LONG_MS,
     box,
@@ -28,6 +29,15 @@ PICTURES = """[...document.querySelectorAll('#view .pane')].filter((pane) => pan
 })"""
 
 
+def publish_best(files, site, tmp_path, monkeypatch):
+    address, weights = f"{files.address}/maker/models/resolve/main", write_model(site / "tiny.pth", compact())
+    catalogue = write_catalogue(tmp_path / "catalogue.toml", address, tiny={"model": weights})
+    with catalogue.open("a") as file:
+        file.write('\n[chains.best]\nuse = "The chain."\nweights = "tiny"\nprefilter = "lite-x2"')
+    for name, value in {"TEST_CATALOGUE": catalogue, "XDG_DATA_HOME": tmp_path, "HF_HUB_OFFLINE": 0}.items():
+        monkeypatch.setenv(name, str(value))
+
+
 def test_own_models_are_listed_by_their_names(chromium, tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_DATA_HOME", str(tmp_path))
     (films := tmp_path / "films").mkdir()
@@ -49,12 +59,7 @@ def test_a_model_is_downloaded_compared_and_chosen(chromium, tmp_path, monkeypat
     write_video(films / "clip.mp4", [512 * n for n in range(12)], size=(180, 320))
     write_model(films / "mine.pth", compact(2))
     with serving_files(tmp_path / "site") as files:
-        address, weights = f"{files.address}/maker/models/resolve/main", write_model(site / "tiny.pth", compact())
-        catalogue = write_catalogue(tmp_path / "catalogue.toml", address, tiny={"model": weights})
-        with catalogue.open("a") as file:
-            file.write('\n[chains.best]\nuse = "The chain."\nweights = "tiny"\nprefilter = "lite-x2"')
-        for name, value in {"TEST_CATALOGUE": catalogue, "XDG_DATA_HOME": tmp_path, "HF_HUB_OFFLINE": 0}.items():
-            monkeypatch.setenv(name, str(value))
+        publish_best(files, site, tmp_path, monkeypatch)
         with serving(films, tmp_path) as (served, _), looking(chromium, served) as page:
             open_source(page, "clip.mp4")
             page.locator("[name=model]").select_option("best")
@@ -149,3 +154,30 @@ def test_the_small_installation_previews_and_offers_nothing_that_needs_torch(chr
         shown = [one.get_attribute("aria-label") for one in page.locator("#model-rows button:visible").all()]
         assert {"Use Standard", "Download Best"} <= set(shown)
         assert not {"Download deh264", "Download OSEDiff", "Download faces"} & set(shown)
+
+
+def test_a_photograph_is_offered_best_gets_it_after_the_download_and_can_still_have_standard(
+    chromium, tmp_path, monkeypatch
+):
+    (site := tmp_path / "site" / "maker" / "models").mkdir(parents=True)
+    write_photo(tmp_path / "films/photo.png")
+    with serving_files(tmp_path / "site") as files:
+        publish_best(files, site, tmp_path, monkeypatch)
+        with serving(tmp_path / "films", tmp_path) as (served, _), looking(chromium, served) as page:
+            open_source(page, "photo.png")
+            command_has(page, "--model auto-crisp")
+            shown_in(page.locator("#model-offer"), "Best makes photographs sharper, after a download of")
+            button(page, "Get Best").click()
+            assert not files.seen
+            button(page, "Download Best").click()
+            button(page, "Use Best").wait_for(timeout=LONG_MS)
+            page.keyboard.press("Escape")
+            command_has(page, "--model best")
+            shown_in(page.locator("#model-about"), "The default for photographs")
+            assert page.locator("[name=model] option:checked").text_content() == "Auto: Best"
+
+            page.locator("[name=model]").select_option(label="Standard")
+            command_has(page, "--model auto-crisp")
+            assert page.locator("[name=model] option:checked").text_content() == "Standard"
+            page.locator("[name=model]").select_option(label="Auto")
+            command_has(page, "--model best")
