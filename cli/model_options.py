@@ -42,8 +42,8 @@ device_options = together([
 choice_options = together([
     option(
         MODEL, "--model", default="auto", show_default=True, metavar="NAME|FOLDER|FILE",
-        help="Model: fast, standard, best or sd21 (OSEDiff); see `models list`. standard is auto, and "
-        "none only resizes. A file may be .safetensors, .pth or .onnx.",
+        help="Model: fast, standard, best or sd21 (OSEDiff); see `models list`. auto is standard, but best "
+        "for images once installed; none only resizes. A file may be .safetensors, .pth or .onnx.",
     ),
     device_options,
 ])  # fmt: skip

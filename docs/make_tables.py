@@ -121,7 +121,7 @@ def tabulate_model_choice() -> str:
     body = [
         ["`fast`", "long videos; smoother", "CPU", format_minutes("fast", 2), "yes"],
         ["`standard`, the default", "most videos", "CPU", format_minutes("standard", 2, 4), "yes"],
-        ["`best`", "more detail", best_needs, format_minutes("best", 2, 4), "yes"],
+        ["`best`", "more detail; images", best_needs, format_minutes("best", 2, 4), "yes"],
     ]
     for name, use in ONE_STEP.items():
         body.append([f"`{name}`", use, "GPU, a large download", "not measured", "**no**"])

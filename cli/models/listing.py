@@ -13,7 +13,7 @@ from cli.printing import say, write
 CHOICES = {
     "fast": ({2: "lite-x2-small"}, "Long videos; smoother. It runs lite-x2-small."),
     "standard": ({2: "lite-x2", 4: "lite"}, "The default: lite-x2 or lite; on a GPU, sd21 once installed."),
-    "best": ({2: "best", 4: "best"}, "The best picture on a CPU, after a download of 10 MB."),
+    "best": ({2: "best", 4: "best"}, "The best on a CPU, 10 MB; then the default for images."),
     "sd21": ({}, "OSEDiff itself; for a GPU, 2.6 GB. Untested with its real weights."),
 }
 """The model that runs at each factor, and a description."""

@@ -111,7 +111,8 @@ COMPARISONS = {
     ),
     "photograph": Comparison(
         Photo("parrots.jpg", PARROTS, (288, 192), quality=60),
-        crop=(80, 230, 496, 560),
+        crop=(140, 240, 416, 540),
+        labels=(LANCZOS, "Standard", "Best"),
     ),
     "models": Comparison(
         Video("flower.mp4", FLOWER, range(1), f"{PAN},noise=alls=10:allf=t", quality=18),
