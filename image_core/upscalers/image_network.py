@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from functools import partial
+from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from image_core.arrays.color import fix_colors
@@ -9,7 +10,7 @@ from image_core.arrays.filters import resample_bicubic
 from image_core.arrays.placement import Device, copy_array, get_device, make_contiguous, make_zeros, move
 from image_core.arrays.steps import run_without_graphs
 from image_core.device.memory import SMALLEST_TILE_PX, Workload
-from image_core.engines.interface import ImageNetwork
+from image_core.engines.interface import ImageNetwork, Progress
 from image_core.errors import numbering_from
 from image_core.images import ImageArray, Region, Values, scale_region
 from image_core.networks.local_strength.degradation import map_strength
@@ -18,6 +19,12 @@ from image_core.upscalers.interface import Batch, Prediction, Request, Size, Ups
 
 if TYPE_CHECKING:
     from torch import Tensor
+
+STRIP_PX = 1 << 25
+"""Pixels of a network's result that are held at once, if it is reduced afterwards: 1080p at x4 is one strip."""
+
+STRIP_MARGIN_PX = 32
+"""Source rows above and below a strip that are computed and cut off."""
 
 
 def upscale_directly(
@@ -52,8 +59,37 @@ def predict_each(batch: Batch, upscale: Callable[[Request], ImageArray]) -> list
 
 def upscale_whole(upscaler: Upscaler, batch: Batch, network: ImageNetwork, request: Request) -> ImageArray:
     source = read_source(request, upscaler.find_array_device(batch.size, batch.workload))
-    result = network.run(source, *choose_tiles(upscaler, batch.workload, network.scale), upscaler.progress)
+    tiles = choose_tiles(upscaler, batch.workload, network.scale)
+
+    def run(image: Values, progress: Progress) -> Values:
+        return network.run(image, *tiles, progress)
+
+    height, width = (network.scale * side for side in source.shape[:2])
+    if get_device(source) is None and height * width > STRIP_PX and batch.size[1] < width:
+        result = run_in_strips(run, network.scale, source, batch.size[1], upscaler.progress)
+    else:
+        result = run(source, upscaler.progress)
     return finish_whole(upscaler, batch.size, request, result)
+
+
+def run_in_strips(
+    run: Callable[[Values, Progress], Values], scale: int, source: Values, width: int, progress: Progress
+) -> Values:
+    """Return a network's result with its rows resized to a width. A camera's photograph at x4 would take gigabytes."""
+    count = -(-len(source) * source.shape[1] * scale**2 // STRIP_PX)
+    edges = [len(source) * number // count for number in range(count + 1)]
+    result = make_zeros((scale * len(source), width, 3), "float32", None)
+
+    def advance(number: int, share: float) -> None:
+        progress((number + share) / count)
+
+    for number, (top, bottom) in enumerate(pairwise(edges)):
+        above = min(top, STRIP_MARGIN_PX)
+        strip = source[top - above : bottom + STRIP_MARGIN_PX]
+        rows = result[scale * top : scale * bottom]
+        kept = slice(scale * above, scale * above + len(rows))
+        rows[...] = resample_bicubic(run(strip, partial(advance, number))[kept], rows.shape[:2])
+    return result
 
 
 def read_source(request: Request, device: Device) -> Values:

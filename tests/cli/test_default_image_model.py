@@ -19,6 +19,8 @@ from osediff_video.planning.image_model import choose_image_model
 from tests.cli.test_restore import invoke, plan_file, write_clip, write_photo
 from tests.support.community_models import compact, write_model
 
+SAMPLE = Path(__file__).parents[2] / "samples/birthday.jpg"
+
 
 @pytest.fixture(autouse=True)
 def new_user(tmp_path, monkeypatch):
@@ -184,3 +186,16 @@ def test_the_report_names_best_while_a_result_lacks_it_and_earlier_results_still
     report = restore("Family", model="best", overwrite=True).page.read_text(encoding="utf-8")
     assert report.count("Model: Best") == 2
     assert "--model best --overwrite." not in report
+
+
+@pytest.mark.parametrize("scale", [1, 2.7])
+def test_a_large_photograph_is_drawn_in_strips_without_a_seam(tmp_path, monkeypatch, scale):
+    install_best(tmp_path)
+    source = np.asarray(Image.open(SAMPLE).crop((90, 0, 137, 190)))
+    options = UpscaleOptions(scale, keep_grid=True)  # the grid is estimated in each strip
+    whole = upscale_image(source, options=options)
+    monkeypatch.setattr("image_core.upscalers.image_network.STRIP_PX", 16 * 47 * 64)
+    shares = []
+    in_strips = upscale_image(source, options=options, progress=shares.append)
+    assert np.abs(in_strips.astype(int) - whole).max() <= 1
+    assert sum(0.3 < share < 0.96 for share in set(shares)) >= 3
