@@ -27,7 +27,7 @@ from tests.support.media_files import sample_image, write_video
 ROOT = Path(__file__).parents[1]
 RELEASES = ROOT / "tests" / "releases"
 
-REMOVED = ()
+REMOVED = ("ring", "feature_adversarial", "adversarial")
 """Names that the manual of 0.13.0 shows and that are gone. The changelog gives the upgrade step of each."""
 
 

@@ -15,8 +15,6 @@ class Batch:
 
     low, high: (B * T, 3, H, W) in [-1, 1], low already enlarged. captions: B. step: of the run, from 0.
     text (B * T, L, D), made_latent, made_image: what the generator's turn leaves, without gradient, for the next.
-    previous_start: of a batch from the ring, the previous frame's `low` with a border. previous_corners: x and y of
-    where this frame lies in that, (B, 2).
     """
 
     low: Tensor
@@ -28,8 +26,6 @@ class Batch:
     embedding: Tensor = field(init=False)
     made_latent: Tensor = field(init=False)
     made_image: Tensor = field(init=False)
-    previous_start: Tensor = field(init=False)
-    previous_corners: Tensor = field(init=False)
 
     def normal(self, purpose: str, shape: tuple[int, ...]) -> Tensor:
         """Return standard normal noise, fresh for every frame, (B * T, *shape)."""

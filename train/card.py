@@ -1,5 +1,6 @@
 """Describe a trained model by what its run really did, not by what its recipe was written for."""
 
+import copy
 import dataclasses
 from collections.abc import Mapping
 from pathlib import Path
@@ -34,7 +35,7 @@ def choose_name(recipe: Recipe, out: Path) -> str:
 
 def provenance(recipe: Recipe, content: Mapping[str, Any], commit: str, parent: Bundle | None = None) -> dict[str, Any]:
     """Record what made these weights. Paths are shortened to their last part: they are of one machine only."""
-    settings = dataclasses.asdict(as_trained(recipe, content))
+    settings = copy.deepcopy(content["removed_recipe"]) or dataclasses.asdict(as_trained(recipe, content))
     for section, key in PATHS:
         settings[section][key] = Path(settings[section][key]).name
     shots = recipe.data.shots

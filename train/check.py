@@ -12,16 +12,15 @@ from accelerate.utils import broadcast_object_list
 
 from image_core.device.peak_memory import peak_ram, peak_vram
 from image_core.errors import RecipeError
-from train.data.pans.samples import Pan
+from train.data.material import held_out_samples, open_material
 from train.data.samples import Sample
 from train.device import select_device
-from train.feed import open_training_samples, read_validation_samples
 from train.loop import run
+from train.migrations.adversarial import describe_removal
 from train.preflight import check_weights
 from train.progress import ReportActivity
 from train.prompts import choose_prompts
 from train.rate import describe_rate, find_rate, time_sample
-from train.ring import count_bytes
 from train.runs import Run
 from train.settings.recipe import Recipe
 from train.stage import Stage, build_stage
@@ -40,6 +39,9 @@ def check(runs: Sequence[Run], activity: ReportActivity = lambda _: None) -> Ite
     A run that starts from one before it, which is not trained yet, starts from the steps that were tried of that.
     Raises what training would: RecipeError, CheckpointError, OutputError, DivergedError.
     """
+    for one in runs:
+        if one.is_export_only:
+            raise RecipeError(f"{one.folder}: {describe_removal(one.folder)}")
     select_device(runs[0].recipe.loop.device)
     with tempfile.TemporaryDirectory() as own:
         trials = Path(broadcast_object_list([own])[0])  # that of the first process, which writes the checkpoints
@@ -52,12 +54,12 @@ def check(runs: Sequence[Run], activity: ReportActivity = lambda _: None) -> Ite
 def _check_one(recipe: Recipe, out: Path, trials: Path, activity: ReportActivity) -> Iterator[str]:
     activity("preparing a training sample")
     recipe = with_start_shape(with_starts(recipe, out.parent, trials), trials / out.name)
-    samples = open_training_samples(recipe, recipe.loop.batch, activity)
+    samples = open_material(recipe.data, recipe.loop.seed, recipe.loop.batch, recipe.model, activity)
     check_weights(recipe)
     sample_s = time_sample(samples, recipe.loop.batch)
     yield _describe_sample(recipe, samples[0])
     if recipe.loop.validate_every or recipe.loop.sample_every:
-        count = len(read_validation_samples(recipe, activity))
+        count = len(held_out_samples(recipe.data, activity, recipe.model))
         yield f"validation: {count} samples; data.holdout reserves {recipe.data.holdout} files"
     activity("loading the model")
     stage = build_stage(recipe, torch.device("cpu"))
@@ -71,12 +73,7 @@ def _check_one(recipe: Recipe, out: Path, trials: Path, activity: ReportActivity
     yield from _try_steps(recipe, out, trials / out.name, sample_s, activity)
 
 
-def _describe_sample(recipe: Recipe, sample: Sample[str] | Pan) -> str:
-    if isinstance(sample, Pan):
-        data = recipe.data
-        return (
-            f"data: pans of {data.frames} frames, in a ring of {data.ring} that takes {count_bytes(data) / GB:.2f} GB"
-        )
+def _describe_sample(recipe: Recipe, sample: Sample[str]) -> str:
     frames, _, height, width = sample.high.shape
     line = f"data: items of {frames} x {width} x {height} px"
     if recipe.model != "sd21":  # the other models read no text
@@ -108,8 +105,6 @@ def _try_steps(recipe: Recipe, out: Path, trial: Path, sample_s: float, activity
     file = find_checkpoint(trial)
     assert file is not None
     checkpoint, images = file.stat().st_size, read_run(file)["items_per_step"]
-    if recipe.stage == "adversarial":  # each process makes all pans, and draws each several times
-        sample_s *= PartialState().num_processes / recipe.data.reuse
     rate = find_rate(recipe.data, pace[-1], sample_s, PartialState().num_processes)
     yield f"a step: {images / rate.samples_per_s:.2f} s, once warm"
     yield describe_rate(rate, recipe.data.workers, str(PartialState().device))

@@ -28,11 +28,6 @@ class ItemRandom:
         drawn = [torch.randn(tuple(shape), generator=generator) for generator in self._generators(purpose)]
         return upload_tensor(torch.stack(drawn), self.device)
 
-    def uniform(self, purpose: str, count: int) -> Tensor:
-        """Return uniform numbers in [0, 1), (B, count), float32."""
-        drawn = [torch.rand(count, generator=generator) for generator in self._generators(purpose)]
-        return upload_tensor(torch.stack(drawn), self.device)
-
     def integers(self, purpose: str, low: int, high: int) -> Tensor:
         """Return uniform integers in [low, high), (B,), int64."""
         return upload_tensor(torch.tensor(self.list_integers(purpose, low, high)), self.device)

@@ -13,10 +13,11 @@ from accelerate.utils import DistributedType, gather_object
 from osediff_video.job.awake import staying_awake
 from train.batch import Batch
 from train.data.identity import identify_data
+from train.data.material import held_out_samples, open_material
 from train.data.samples import explaining_killed_workers
 from train.device import start_accelerator
 from train.divergence import DivergenceGuard, gather_norm
-from train.feed import feed_batches, open_training_samples, read_validation_samples
+from train.feed import feed_batches
 from train.interrupts import TrainingInterrupted, deferring_signals
 from train.preflight import check_weights, describe_data, find_scale
 from train.progress import Journal, ReportActivity, ReportStep, TrainingProgress
@@ -51,7 +52,7 @@ def run(
     if saved and saved["step"] >= config.steps:
         return saved["step"]
     activity("loading the data and the model")
-    samples = open_training_samples(recipe, config.steps * per_step, activity)
+    samples = open_material(recipe.data, config.seed, config.steps * per_step, recipe.model, activity)
     identity = identify_data(recipe.data)
     scale = find_scale(recipe)
     check_weights(recipe)
@@ -173,6 +174,6 @@ def prepare_validation(
     recipe: Recipe, prompts: TrainingPrompts, device: torch.device, activity: ReportActivity
 ) -> Validation:
     """Return the held-out images, with prompts from the same source as in training."""
-    samples = read_validation_samples(recipe, activity)
+    samples = held_out_samples(recipe.data, activity, recipe.model)
     texts = prompts([sample.high[None] for sample in samples], [sample.caption for sample in samples])
     return Validation([(sample.low, sample.high) for sample in samples], device, texts)

@@ -5,15 +5,16 @@ import math
 import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from image_core.errors import RecipeError
 from train.loop import run
+from train.migrations.adversarial import describe_removal
 from train.preflight import check_lpips
 from train.progress import ReportActivity, ReportStep
 from train.settings.read import build_recipe, find_recipe, load_recipe
 from train.settings.recipe import Recipe
-from train.state import find_checkpoint, read_run, with_starts
+from train.state import FREE, find_checkpoint, read_run, with_starts
 
 log = logging.getLogger(__name__)
 
@@ -21,10 +22,14 @@ RUNS = Path("runs")
 
 
 class Run(NamedTuple):
-    """Name a run's folder, where its checkpoints and log lie; the runs that it starts from lie beside it."""
+    """Name a run's folder, where its checkpoints and log lie; the runs that it starts from lie beside it.
+
+    is_export_only: its stage is gone, and `recipe` only describes what to export.
+    """
 
     recipe: Recipe
     folder: Path
+    is_export_only: bool = False
 
 
 def plan_runs(files: Sequence[Path], overrides: tuple[str, ...] = (), out: Path | None = None) -> list[Run]:
@@ -35,13 +40,14 @@ def plan_runs(files: Sequence[Path], overrides: tuple[str, ...] = (), out: Path 
     """
     runs: list[Run] = []
     for file in files:
-        recipe, folder = _plan_run(file, overrides, out, is_alone=len(files) == 1)
+        planned = _plan_run(file, overrides, out, is_alone=len(files) == 1)
+        folder = planned.folder
         earlier = {other.folder.name for other in runs}
         if folder.name in earlier:
             raise RecipeError(f"{file}: a second recipe of this name, and {folder} is one folder; rename one of them")
         if not find_checkpoint(folder):
-            _check_starts(recipe, folder, earlier)
-        runs.append(Run(recipe, folder))
+            _check_starts(planned.recipe, folder, earlier)
+        runs.append(planned)
     return runs
 
 
@@ -58,11 +64,24 @@ def _plan_run(file: Path, overrides: tuple[str, ...], out: Path | None, is_alone
         checkpoint = find_checkpoint(folder)
         if checkpoint is None:
             raise
+        content = read_run(checkpoint)
+        if content["removed_recipe"]:
+            return _plan_export(content, overrides, folder)
         log.error("note: there is no recipe %s; using the one stored in %s", file, checkpoint)
-        tables = read_run(checkpoint)["recipe"]
+        tables = content["recipe"]
         del tables["data"]["licence"]  # it may be a shipped recipe's, which describes other files
         return Run(build_recipe(tables, overrides, f"{checkpoint}: recipe"), folder)
     return Run(load_recipe(file, overrides), choose_folder(file.stem))
+
+
+def _plan_export(content: dict[str, Any], overrides: tuple[str, ...], folder: Path) -> Run:
+    """Plan a run whose stage is gone. Raises RecipeError if it would have to train."""
+    # the command that trained it may repeat settings that no longer exist
+    free = tuple(override for override in overrides if override.partition("=")[0] in {*FREE, "loop.steps"})
+    recipe = build_recipe(content["recipe"], free, f"{folder}: recipe")
+    if content["step"] < recipe.loop.steps:
+        raise RecipeError(f"{folder}: cannot resume: {describe_removal(folder, content['step'])}")
+    return Run(recipe, folder, is_export_only=True)
 
 
 def _check_starts(recipe: Recipe, folder: Path, earlier: set[str]) -> None:

@@ -24,7 +24,6 @@ from train.networks.prior import Prior
 from train.schedule import alpha_bars
 from train.settings.losses import LossConfig
 from train.settings.recipe import Recipe
-from train.stages.adversarial import AdversarialStage
 from train.stages.cascade import CascadeStage
 from train.stages.compact import CompactStage
 from train.stages.generator import GeneratorStage, Parts
@@ -65,9 +64,6 @@ def build_stage(recipe: Recipe, device: torch.device, stored: Mapping[str, Tenso
     stored: the generator's weights in a checkpoint that will be restored. Its start may have been replaced since.
     Raises CheckpointError for unusable weights, RecipeError for unusable images or runs, before any work is done.
     """
-    if recipe.stage == "adversarial":
-        distance = load_perceptual(recipe.loss) if recipe.loss.lpips else None
-        return AdversarialStage(recipe, build_cascade(recipe, is_resumed=bool(stored)), device, distance)
     if recipe.model in ("compact", "cascade", "finetune"):
         int16 = recipe.model == "cascade"  # the others spend little of their time in LPIPS
         lpips = accelerated(load_perceptual(recipe.loss), device, int16) if recipe.loss.lpips else None

@@ -25,9 +25,6 @@ from train.settings.recipe import Recipe
 
 RUN_FORMAT = 1
 BEST = "best.pt"
-ADVERSARY = "adversary"
-"""The turn of the discriminators in the stage "adversarial"."""
-
 FREE = {
     "name",
     "sd21.tagger",
@@ -52,7 +49,11 @@ class TrainState:
         self, modules: dict[str, nn.Module], rates: dict[str, float], config: LoopConfig, items_per_step: int
     ) -> None:
         self.modules, self.items_per_step, self.step = modules, items_per_step, 0
-        self.optimizers = {name: build_optimizer(name, module, rates[name], config) for name, module in modules.items()}
+        optimizer = Muon if config.optimizer == "muon" else torch.optim.AdamW
+        self.optimizers: dict[str, torch.optim.Optimizer] = {
+            name: optimizer(trainable(module).values(), rates[name], weight_decay=config.weight_decay)
+            for name, module in modules.items()
+        }
         self.ema = config.ema
         self.average: dict[str, Tensor] = {}
 
@@ -125,14 +126,6 @@ class TrainState:
         for name, tensor in self.average.items():
             tensor.copy_(content["average"][name])
         self.step = content["step"]
-
-
-def build_optimizer(turn: str, module: nn.Module, rate: float, config: LoopConfig) -> torch.optim.Optimizer:
-    weights = trainable(module).values()
-    if turn == ADVERSARY:  # little momentum, since what it judges keeps changing
-        return torch.optim.AdamW(weights, rate, betas=(0.5, 0.99), weight_decay=0)
-    optimizer = Muon if config.optimizer == "muon" else torch.optim.AdamW
-    return optimizer(weights, rate, weight_decay=config.weight_decay)
 
 
 def trainable(module: nn.Module) -> dict[str, nn.Parameter]:
@@ -269,7 +262,7 @@ def _check_continues(content: dict[str, Any], recipe: Recipe, items_per_step: in
         raise RecipeError(
             f"{where}: the weights of a finished run, without what more steps need; name it in [start] of a new one"
         )
-    if content["items_per_step"] != items_per_step:
+    if content["items_per_step"] != items_per_step and not content["removed_recipe"]:  # that takes no more steps
         changed.append(f"batch x accumulate x processes was {content['items_per_step']}, is {items_per_step}")
     if changed:
         raise RecipeError(f"{where}: made with another recipe ({'; '.join(changed[:3])}); use another --output folder")

@@ -1,4 +1,4 @@
-"""Train `lite-adversarial` on a pretended GPU, and print the lines at which two middle steps upload or wait.
+"""Train a tiny generator on a pretended GPU, and print the lines at which two middle steps upload or wait.
 
 python -m tests.support.pretended_training IMAGES RUN
 """
@@ -14,13 +14,18 @@ pretended.install("cuda")  # before the project is imported
 
 import torch  # noqa: E402
 
-from tests.support.train_recipes import tiny_adversarial  # noqa: E402
+from tests.support.train_recipes import tiny  # noqa: E402
 from train.loop import run  # noqa: E402
+
+SETTINGS = (
+    "loop.device=auto", "loop.precision=bf16", "loop.optimizer=muon", "loop.ema=0.9", "loop.log_every=4",
+    "loop.checkpoint_every=4", "loss.adversarial=0.1", "lite.attention=false",
+)  # fmt: skip
 
 
 def main() -> None:
     images, out = map(Path, sys.argv[1:])
-    recipe = tiny_adversarial(images, "loop.steps=4", "loop.device=auto", "loop.precision=bf16", "data.reuse=1")
+    recipe = tiny(out.parent, images, *SETTINGS)
     counts = {}
     with (
         patch("image_core.device.choice.may_have_gpu", lambda: True),

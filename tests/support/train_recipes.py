@@ -152,15 +152,3 @@ def tiny_plain_cascade(folder):
         "loop.steps=3", "loop.batch=3", "loop.learning_rate=0.02", "loop.validate_every=3",
         "loss.perceptual_from_step=1", "loss.lpips_network=st-alex", "data.shots.damaged=false",
     )  # fmt: skip
-
-
-def tiny_adversarial(images: Path, *overrides: str) -> Recipe:
-    """Return the recipe `lite-adversarial` at its smallest, for two steps from scratch."""
-    shape = "lite={latent_channels=16, encoder_width=16, decoder_width=16, decoder_blocks=1, widths=[16,32]}"
-    small = (
-        shape, "start.generator=", f"data.folder='{images}'", "data.holdout=1", "data.crop_px=48", "data.frames=2",
-        "data.ring=4", "data.workers=0", "loss.lpips_network=st-alex", "loop.steps=2", "loop.batch=2",
-        "loop.warmup_steps=0", "loop.decay_from_step=0", "loop.validate_every=0", "loop.sample_every=0",
-        "loop.precision=float32", "loop.device=cpu",
-    )  # fmt: skip
-    return load_recipe(Path("lite-adversarial"), (*small, *overrides))

@@ -14,7 +14,7 @@ from train.settings.read import SHIPPED, load_recipe
 
 def describe(recipe, parent=None):
     content = {"recipe": dataclasses.asdict(recipe), "prompts": [], "step": 1, "items_per_step": 1}
-    return provenance(recipe, content, "", parent)
+    return provenance(recipe, content | {"removed_recipe": None}, "", parent)
 
 
 def test_the_card_names_the_users_data_and_the_parents_apart(tmp_path):

@@ -1,7 +1,12 @@
-"""`train --check` names what limits a run."""
+"""`train --check` names what limits a run, and the loop does not limit a GPU."""
+
+import json
+import subprocess
+import sys
 
 import pytest
 
+from tests.support.train_recipes import ENVIRONMENT
 from train.rate import describe_rate, find_rate
 from train.settings.data import DataConfig
 
@@ -20,3 +25,11 @@ def test_the_slower_of_loader_and_networks_is_the_limit(workers, trial_per_s, ex
     monkeypatch.setattr("train.rate.cores", lambda: 4)
     rate = find_rate(DataConfig(workers=workers), trial_per_s, sample_s=0.1, processes=1)
     assert expected in describe_rate(rate, workers, "cuda")
+
+
+@pytest.mark.slow
+def test_steps_never_wait_for_a_gpu(images, tmp_path):
+    command = [sys.executable, "-m", "tests.support.pretended_training", images, tmp_path / "run"]
+    done = subprocess.run(command, env=ENVIRONMENT, capture_output=True, text=True, timeout=600)
+    assert not done.returncode, done.stderr
+    assert {line.split()[0] for line in json.loads(done.stdout)} == {"up"}, done.stdout

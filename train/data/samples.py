@@ -221,14 +221,14 @@ def middles(sources: Sources, config: DataConfig) -> list[tuple[Path, NDArray[np
 
 
 def training_batches(
-    samples: Dataset[Any],
+    samples: Dataset[Sample[str]],
     batch: int,
     first_step: int,
     workers: int,
     rank: int = 0,
     world: int = 1,
     pins: bool = False,
-) -> abc.Generator[Any]:
+) -> abc.Generator[Sample[tuple[str, ...]]]:
     """Yield batches from step `first_step` on, in the order of the items: a resumed run reads what it would have read.
 
     Step s takes `batch * world` items from number s * batch * world on; process `rank` of `world` gets its share of

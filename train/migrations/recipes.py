@@ -7,6 +7,8 @@ entry here, or no stored run can resume.
 import copy
 from typing import Any
 
+from train.migrations import adversarial
+
 REMOVED_LOSSES = ("spared", "honest", "pattern", "min_contrast", "reconstruction")
 DISCRIMINATOR_LOSSES = ("adversarial", "feature_matching")
 RENAMED_DEGRADATIONS = {"film": "video"}
@@ -18,6 +20,7 @@ def migrate_recipe(tables: dict[str, Any]) -> tuple[dict[str, Any], list[str]]:
     The tables are not checked yet. A value of the wrong type stays, and is reported when the recipe is built.
     """
     tables = copy.deepcopy(tables)
+    adversarial.drop_defaults(tables)
     dropped = []
     data = tables.get("data")
     if isinstance(data, dict):
@@ -27,7 +30,7 @@ def migrate_recipe(tables: dict[str, Any]) -> tuple[dict[str, Any], list[str]]:
         mixture = data.get("mixture")
         if isinstance(mixture, dict):
             data["mixture"] = {RENAMED_DEGRADATIONS.get(name, name): share for name, share in mixture.items()}
-    is_cascade = tables.get("model") == "cascade" and tables.get("stage") != "adversarial"
+    is_cascade = tables.get("model") == "cascade"
     loss = tables.get("loss")
     if isinstance(loss, dict):
         dropped += _drop_losses(loss, is_cascade)

@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from train.migrations import adversarial
 from train.migrations.recipes import migrate_recipe
 
 SAMPLING_KEYS = ("data.enlarge", "data.whole")
@@ -13,15 +14,18 @@ UNRECORDED = {"prompts": None, "data": "", "scale": None}
 
 
 def migrate_run(content: dict[str, Any]) -> dict[str, Any]:
-    """Return the content of a checkpoint in today's form, with two entries that are not stored.
+    """Return the content of a checkpoint in today's form, with three entries that are not stored.
 
     "free_keys": the recipe keys that may differ from the checkpoint's, because the shipped recipes have changed.
     "notes": the lines that tell the user what changes when the run resumes.
+    "removed_recipe": the recipe as it was stored if its stage is gone, else None. Such a run can only be exported.
     """
-    recipe, dropped = migrate_recipe(content["recipe"])
+    stored = content["recipe"]
+    is_removed = stored["stage"] == adversarial.STAGE
+    recipe, dropped = migrate_recipe(adversarial.convert_for_export(stored) if is_removed else stored)
     recipe.setdefault("lora", {"freeze_base": False})  # the table is new in 0.8.0
     is_before_0_10 = "prompts" not in content
-    is_before_0_11 = "mesh" not in content["recipe"]["loss"]
+    is_before_0_11 = "mesh" not in stored["loss"]
 
     free_keys: list[str] = []
     if is_before_0_10:
@@ -39,4 +43,5 @@ def migrate_run(content: dict[str, Any]) -> dict[str, Any]:
     if dropped:
         changes.append(f"without {', '.join(dropped)}")
     notes = [f"note: an earlier release started this run; it resumes {' and '.join(changes)}"] if changes else []
-    return UNRECORDED | content | {"recipe": recipe, "free_keys": free_keys, "notes": notes}
+    unstored = {"free_keys": free_keys, "notes": notes, "removed_recipe": stored if is_removed else None}
+    return UNRECORDED | content | {"recipe": recipe} | unstored

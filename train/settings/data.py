@@ -61,9 +61,7 @@ class DataConfig:
     low: folder of the sources that belong to the good files, by name; they replace every simulated degradation.
     scale: of the sources that the model "finetune" simulates; pairs have their own.
     holdout_frames: for pairs and that model, the first held-out frame of a video and the end, by its name.
-    reuse: for the same, how many samples are cut from each decoded image or clip. For the stage
-    "adversarial", how often a pan is drawn on average.
-    ring: for that stage, how many of the latest pans are kept on the device (train/ring.py).
+    reuse: for the same, how many samples are cut from each decoded image or clip.
     """
 
     folder: str = ""
@@ -90,7 +88,6 @@ class DataConfig:
     scale: int = 4
     holdout_frames: dict[str, tuple[int, int]] = field(default_factory=dict)
     reuse: int = 1
-    ring: int = 4096
 
     def __post_init__(self) -> None:
         chances = {"clip_share": self.clip_share, "drawn": self.drawn, "codec": self.codec}
@@ -104,8 +101,6 @@ class DataConfig:
         for name in ("frames", "reuse"):
             if getattr(self, name) < 1:
                 raise RecipeError(f"data.{name} must be at least 1, got {getattr(self, name)}")
-        if self.ring < 2 or self.ring % 2:
-            raise RecipeError(f"data.ring must be even and at least 2, as half of it are stills; got {self.ring}")
         if self.scale not in SCALES:
             raise RecipeError(f"data.scale must be 1, 2 or 4, got {self.scale}")
         for name, (first, end) in self.holdout_frames.items():

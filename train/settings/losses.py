@@ -41,8 +41,6 @@ class LossConfig:
     mesh: how much of what a cascade adds to its input repeats every 2, 4 or 8 pixels.
     steepness: how much a cascade's contours differ from the target's in sharpness, wherever exactly they lie.
     long_contours: as contours for a cascade, but over a longer stretch and on fainter edges too.
-    feature_adversarial: in the stage "adversarial", of a second discriminator, on the features of LPIPS. That stage
-    also reads pixel_weight (of the absolute error), lpips, adversarial, warp, mesh and flat.
     balance: the weights of LPIPS, VSD, adversarial and feature_matching are shares of the pixel loss's gradient,
     measured at every step where the two meet, instead of plain factors.
     """
@@ -74,7 +72,6 @@ class LossConfig:
     shift: float = 0.0
     mesh: float = 0.0
     steepness: float = 0.0
-    feature_adversarial: float = 0.0
 
 
 @dataclass(frozen=True)

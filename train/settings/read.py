@@ -11,6 +11,7 @@ from typing import Any, Literal
 
 from image_core.errors import RecipeError
 from image_core.storage.text import parse_toml, read_text
+from train.migrations import adversarial
 from train.migrations.recipes import migrate_recipe
 from train.settings.placeholders import drop_placeholders
 from train.settings.recipe import Recipe
@@ -30,6 +31,8 @@ def find_recipe(path: Path) -> Path:
     is_name = path.parent in (Path(), Path("train/recipes"), SHIPPED)  # also outside the repository
     if is_name and (SHIPPED / file).is_file():
         return SHIPPED / file
+    if is_name and file == f"{adversarial.RECIPE}.toml":
+        raise RecipeError(f"{path}: {adversarial.describe_removal()}")
     names = sorted(recipe.stem for recipe in SHIPPED.glob("*.toml"))
     near = difflib.get_close_matches(path.stem, names, 1)
     hint = f"did you mean {near[0]!r}?" if near else f"expected a TOML file, or one of {', '.join(names)}"
@@ -54,6 +57,8 @@ def build_recipe(tables: dict[str, Any], overrides: tuple[str, ...], where: str)
     for override in overrides:
         _override(tables, override)
     tables, dropped = migrate_recipe(tables)
+    if refusal := adversarial.find_refusal(tables):
+        raise RecipeError(f"{where}: {refusal}")
     if dropped:  # logged as an error, because the command hides the warnings of libraries
         log.error("note: %s: ignoring %s, which training no longer supports", where, ", ".join(dropped))
     return build(Recipe, tables, where)

@@ -48,20 +48,6 @@ CASCADE_KEYS = SHOT_KEYS | {
     "data": (*SHOT_KEYS["data"], "mixture"),
 }
 
-MIN_ADVERSARIAL_CROP_PX = 48
-ADVERSARIAL_KEYS = CASCADE_KEYS | {
-    "loss": (
-        *("pixel_weight", "flat", "mesh", "warp"),
-        *("lpips", "lpips_network", "lpips_backbone", "adversarial", "feature_adversarial"),
-    ),
-    "data": (
-        *("folder", "lists", "drawn", "frames", "crop_px", "reuse", "ring", "shots"),
-        *("holdout", "licence", "most_bad", "workers", "cache_mb"),
-    ),
-}
-PAN_KEYS = ("doubler", "damaged", "sharpen", "fonts")
-"""Those of [data.shots] that the stage "adversarial" reads."""
-
 TUNING_KEYS = {
     "start": ("generator", "controls"),
     "lite": (),
@@ -83,13 +69,12 @@ class Recipe:
     model: "cascade" is a small one-step generator that starts from the output of a compact model.
     "finetune" is the bundled model in start.generator, trained as a whole on the user's material.
     "miniature" is the tiny base of the demo, in the folder sd21.base.
-    stage: what is learnt; "autoencoder" and "prior" are steps on the way of the lite model. "adversarial" trains a
-    cascade on a GPU, against discriminators.
+    stage: what is learnt; "autoencoder" and "prior" are steps on the way of the lite model.
     """
 
     name: str = "lite"
     model: Literal["lite", "sd21", "compact", "cascade", "miniature", "finetune"] = "lite"
-    stage: Literal["generator", "autoencoder", "prior", "adversarial"] = "generator"
+    stage: Literal["generator", "autoencoder", "prior"] = "generator"
     start: StartConfig = field(default_factory=StartConfig)
     lite: LiteShape = field(default_factory=LiteShape)
     sd21: Sd21Config = field(default_factory=Sd21Config)
@@ -102,11 +87,7 @@ class Recipe:
 
     def __post_init__(self) -> None:
         self._check_own_material()
-        if self.stage == "adversarial":
-            self._check_adversarial()
-        elif self.data.ring != DataConfig.ring or self.loss.feature_adversarial:
-            raise RecipeError("data.ring and loss.feature_adversarial do nothing without stage = 'adversarial'")
-        elif self.model == "finetune":
+        if self.model == "finetune":
             self._check_tuning()
         elif self.model == "compact":
             self._check_compact()
@@ -122,7 +103,7 @@ class Recipe:
         data = self.data
         if data.low and self.model in ("compact", "cascade"):
             raise RecipeError("data.low: this recipe simulates its sources; the recipe finetune trains on pairs")
-        if self.model == "finetune" or self.stage == "adversarial":  # their own keys are checked
+        if self.model == "finetune":  # its own keys are checked
             return
         if self.start.controls or data.scale != DataConfig.scale:
             raise RecipeError("start.controls and data.scale do nothing without model = 'finetune'")
@@ -140,7 +121,7 @@ class Recipe:
             for key in (key.name for key in fields(table) if key.name not in used):
                 if getattr(table, key) != getattr(type(table)(), key):
                     raise RecipeError(f"{name}.{key} does nothing in a recipe of the {self.model} model; remove it")
-        if self.stage in ("autoencoder", "prior"):
+        if self.stage != "generator":
             raise RecipeError(f"stage {self.stage!r} is of the lite model, not of the {self.model} model")
         if self.loop.precision != "float32" and self.model != "cascade":
             raise RecipeError(f"the {self.model} model computes in code values, which need loop.precision = 'float32'")
@@ -166,22 +147,6 @@ class Recipe:
         for name, most in (("crop_px", MAX_CASCADE_CROP_PX), ("frames", MAX_CASCADE_FRAMES)):
             if (value := getattr(self.data, name)) > most:
                 raise RecipeError(f"data.{name} is {value}; the shots of a cascade allow at most {most}")
-
-    def _check_adversarial(self) -> None:
-        shots = self.data.shots
-        if self.model != "cascade" or not shots.doubler or not shots.damaged:
-            raise RecipeError(
-                "stage = 'adversarial' needs model = 'cascade', data.shots.doubler and data.shots.damaged"
-            )
-        self._check_keys(ADVERSARIAL_KEYS)
-        for key in fields(shots):
-            if key.name not in PAN_KEYS and getattr(shots, key.name) != key.default:
-                raise RecipeError(f"data.shots.{key.name} does nothing in the stage 'adversarial'; remove it")
-        for name, least in (("frames", 2), ("crop_px", MIN_ADVERSARIAL_CROP_PX)):
-            if (value := getattr(self.data, name)) < least:
-                raise RecipeError(f"data.{name} is {value}; the stage 'adversarial' needs at least {least}")
-        if (self.loss.adversarial or self.loss.feature_adversarial) and not self.loss.lpips:
-            raise RecipeError("the discriminators read the features of LPIPS: set loss.lpips, or their weights to 0")
 
     def _check_compact(self) -> None:
         self._check_learns_from_shots(COMPACT_KEYS)
