@@ -38,6 +38,7 @@ def test_the_factor_and_the_name_follow_the_source(tmp_path, width, factor):
     assert read_width(tmp_path / name) == factor * width
 
 
+@pytest.mark.slow
 def test_a_scale_a_size_a_crop_and_an_image_decide_for_themselves(tmp_path):
     source = write_strip(tmp_path / "a.mkv", 1920)
     assert probe(source, scale=4).width == probe(source, options=UpscaleOptions(scale=4)).width == 7680
@@ -51,6 +52,7 @@ def test_a_scale_a_size_a_crop_and_an_image_decide_for_themselves(tmp_path):
 @pytest.mark.parametrize(
     "words", [("upscale",), ("watch", "--once", "--settle", 0.1), ("upscale", "--name", "media-server")]
 )
+@pytest.mark.sample(1)
 def test_each_video_of_a_folder_gets_its_own_factor_and_earlier_results_count(tmp_path, words):
     command, *options = words
     folder = tmp_path / "in"

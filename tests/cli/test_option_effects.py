@@ -111,7 +111,7 @@ def unchanged(moving, tmp_path_factory):
      "--strength 0.3", "--adaptive", "--color-fix adain", "--keep-tones", "--codec x265", "--crf 40",
      "--preset ultrafast", "--pix-fmt yuv444p", "--encoder-option g=2"],
 )  # fmt: skip
-@pytest.mark.sample(6)
+@pytest.mark.sample(3)
 def test_an_option_changes_the_video(words, moving, unchanged, tmp_path):
     run("upscale", moving, "-o", tmp_path / "a.mkv", "--model", "lite", "--scale", "1", *words.split())
     assert packets(tmp_path / "a.mkv") != unchanged

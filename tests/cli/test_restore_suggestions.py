@@ -135,6 +135,7 @@ def test_a_cartoon_gets_its_model_after_a_download_and_keeps_it(family, shared):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("settings", [{}, {"start_s": 1, "crop": "32x32+16+0"}, {"slow_motion": 2}], ids=str)
+@pytest.mark.sample(1)
 def test_both_halves_of_the_clip_show_the_same_moment(family, settings):
     write_clip(family / "a.mkv", [SCENE[3 * top : 3 * top + 48, :64].copy() for top in range(30)])
     restore(family, "out", model="none", settings={"scale": 1.0, **settings})

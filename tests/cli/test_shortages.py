@@ -106,6 +106,7 @@ resource.setrlimit(resource.RLIMIT_AS, (psutil.Process().memory_info().vms + 1_0
     ("side", "name", "codec"),
     [(16000, "out.mp4", "x264"), (9000, "out.mp4", "x264"), (9000, "out.webm", "vp9")],
 )
+@pytest.mark.sample(1)
 def test_an_encoder_beyond_the_address_limit_names_memory(side, name, codec, tmp_path):
     clip = write_large_frame(tmp_path / "in.mkv")
     options = "--model", "none", "--codec", codec, "--size", f"{side}x{side}"

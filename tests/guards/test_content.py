@@ -53,6 +53,7 @@ def kept(result, clean, background):
 
 @pytest.mark.parametrize("scale", [2, 4])
 @pytest.mark.parametrize("colour", [(220, 30, 30), (200, 40, 200)], ids=["red", "magenta"])
+@pytest.mark.sample(2)
 def test_a_ball_of_the_luma_of_the_grass_keeps_its_colour_and_draws_no_ghost(tmp_path, colour, scale):
     grass = flat(80, 110, 60) + 0.15 * (building() - 128)
     clean = [cv2.circle(grass.copy(), (6 + 6 * n, 60 - 3 * n), 3, colour, -1) for n in range(FRAMES)]

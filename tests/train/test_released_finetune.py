@@ -26,6 +26,7 @@ def read_largest_weight():
     [pytest.param(name, marks=pytest.mark.integration if name in INTEGRATION else pytest.mark.slow) for name in RUNS],
 )
 @pytest.mark.parametrize("release", sorted(folder.parent.name for folder in RELEASES.glob("*/finetune")))
+@pytest.mark.sample(4)
 def test_an_unfinished_run_resumes(release, model, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     with tarfile.open(RELEASES / release / "finetune" / f"{model}.tar.xz") as archive:

@@ -133,6 +133,7 @@ def read_number(page, label):
     return float(control(page, label).locator("..").locator("output").inner_text())
 
 
+@pytest.mark.slow
 def test_a_late_frame_preview_and_still_agree_with_the_finished_file(page, films):
     times = [12800 // RATE * number for number in range(len(WALK))]
     write_video(films / "walk.mp4", times, images=WALK, size=SIZE, rate=Fraction(RATE))

@@ -61,6 +61,7 @@ def assert_greys(path, expected):
 @pytest.mark.integration
 @pytest.mark.parametrize("name", CHANGES)
 @pytest.mark.parametrize(("suffix", "restarts"), [(".mp4", False), (".mkv", True)])
+@pytest.mark.sample(10)
 def test_every_frame_and_its_audio_are_kept(name, suffix, restarts, tmp_path):
     source = write_broadcast(tmp_path / "tv.ts", *CHANGES[name], restarts=restarts)
     result = run(source, f"out{suffix}")

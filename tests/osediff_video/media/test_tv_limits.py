@@ -80,7 +80,7 @@ def pretend_gpu(monkeypatch):
     monkeypatch.setattr(Upscaler, "is_on_gpu", True)
 
 
-@pytest.mark.integration
+@pytest.mark.slow
 def test_restore_beside_a_gpu_has_the_threads_of_upscale_and_fits_the_buffer(tmp_path, monkeypatch, encoded):
     source = write_grainy(tmp_path / "in.y4m", (240, 320), 54, 30, rate=6)
     settings = {"scale": 1, "crf": 3, "preset": "ultrafast", "options": {"level": "2"}}

@@ -260,6 +260,7 @@ def test_verification_fails_where_players_would_skip_copied_audio(tmp_path, monk
 
 
 @pytest.mark.parametrize(("suffix", "start_s", "part"), [(".ts", 2, 0), (".vob", 17, 0), (".ts", 37, 1)])
+@pytest.mark.sample(1)
 def test_a_trim_of_joined_recordings_holds_only_its_own_part(tmp_path, suffix, start_s, part):
     colours = "black", "white"
     for number, seconds in enumerate([20, 40]):

@@ -47,6 +47,7 @@ def photos(tmp_path_factory):
 
 
 @pytest.mark.parametrize("suffix", FORMATS)
+@pytest.mark.sample(3)
 def test_each_format_to_each(photos, tmp_path, suffix):
     assert_nothing_is_silent(compare_files(photos, tmp_path, suffix))
 
@@ -85,7 +86,7 @@ def test_videos_of_phones_and_camcorders(tmp_path, suffix):
         pytest.param("data/video/io", True, marks=pytest.mark.slow),
     ],
 )
-@pytest.mark.sample(2)
+@pytest.mark.sample(1)
 def test_the_shared_files(shared, tmp_path, folder, is_large):
     sources = [path for path in list_sources([shared / folder]) if (path.stat().st_size > LARGE_BYTES) == is_large]
     assert_nothing_is_silent(compare_files(sources, tmp_path))

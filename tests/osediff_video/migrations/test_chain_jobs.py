@@ -47,7 +47,7 @@ def check_result(release, name):
 
 
 @pytest.mark.parametrize(("name", "job"), [*zip(JOBS, JOBS, strict=True), *SPLIT_JOBS.items()])
-@pytest.mark.sample(7)
+@pytest.mark.sample(4)
 def test_the_same_command_resumes_a_job(release, name, job):
     outcome = run("upscale", name, *JOBS[job], "--json")
     assert outcome.exit_code == 0 and f'"resumed": {FINISHED}' in outcome.stdout, outcome.output

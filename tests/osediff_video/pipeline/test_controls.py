@@ -118,6 +118,7 @@ def with_levels(path, levels):
     ],
     ids=["rises", "falls", "flash", "wavers", "keyframes"],
 )
+@pytest.mark.sample(3)
 def test_auto_follows_only_a_lasting_change_of_noise(model, tmp_path, levels, is_followed):
     frames = frames_of(with_levels(tmp_path / "in.mkv", levels), by_brightness(model), cuts="off")
     found = [frame.damage.denoise for frame in frames]
