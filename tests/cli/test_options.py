@@ -403,6 +403,8 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
         if option == "--scale":
             assert changed.pop("size") == (48, 72) and changed.pop("write.target") == Path("in_x3.png")
             del changed["said"], changed["write.image.record.text"]
+        if option == "--compile":  # which best cannot take
+            assert "best" in before["said"] and "best" not in changed.pop("said")
         assert changed == row.changes, option
     assert call("--output", "a.tif")["write.target"] == Path("a.tif")
     assert call("--overwrite")["write.overwrite"] is True and before["write.overwrite"] is False
