@@ -177,6 +177,19 @@ def test_restore_takes_best_for_photographs_unless_something_else_is_asked(tmp_p
     assert plan_file(write_clip(tmp_path / "in.mp4")).model == "auto-crisp"
 
 
+def test_restore_tells_a_default_result_of_best_from_one_of_standard(tmp_path):
+    install_best(tmp_path)
+    restore("Family")
+    for model in (None, "auto", "best"):
+        assert restore("Family", model=model).items[0].state == "finished"
+    for model in ("standard", "auto-crisp"):
+        [item] = restore("Family", model=model).items
+        assert item.state == "skipped"
+        assert "(model Best)" in item.summary
+    assert restore("Family", model="standard", overwrite=True).items[0].state == "done"
+    assert restore("Family").items[0].state == "finished"
+
+
 @pytest.mark.integration
 def test_the_report_names_best_while_a_result_lacks_it_and_earlier_results_still_count(tmp_path):
     assert "<code>osediff-video models pull best</code>" in restore("Family").page.read_text(encoding="utf-8")

@@ -4,6 +4,7 @@ The library is replaced by recorders; what it does with a value is tested there.
 """
 
 import json
+import re
 from contextlib import contextmanager, suppress
 from fractions import Fraction
 from pathlib import Path
@@ -376,7 +377,8 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
         written = []
         monkeypatch.setattr("osediff_video.run.image_job.writing_beside", writing_beside)
         monkeypatch.setattr("osediff_video.run.image_job.place_result", place_result)
-        calls["said"] = invoke("image", "in.png", "--scale", "2", *words, code=0)
+        said = invoke("image", "in.png", "--scale", "2", *words, code=0)
+        calls["said"] = re.sub("^hint: .*\n", "", said)  # tested in test_default_image_model.py
         for target in written:
             target.unlink()
         return {key: value for key, value in calls.items() if not isinstance(value, np.ndarray)}
@@ -403,8 +405,6 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
         if option == "--scale":
             assert changed.pop("size") == (48, 72) and changed.pop("write.target") == Path("in_x3.png")
             del changed["said"], changed["write.image.record.text"]
-        if option == "--compile":  # which best cannot take
-            assert "best" in before["said"] and "best" not in changed.pop("said")
         assert changed == row.changes, option
     assert call("--output", "a.tif")["write.target"] == Path("a.tif")
     assert call("--overwrite")["write.overwrite"] is True and before["write.overwrite"] is False

@@ -5,15 +5,16 @@ from dataclasses import replace
 from functools import cached_property
 from typing import Any
 
-from image_core.models.catalogue import BEST_FIRST, TIERS, installed, resolve_tier
+from image_core.models.catalogue import BEST, BEST_FIRST, TIERS, installed, resolve_tier
 from osediff_video.job.result_record import Restored
 from osediff_video.migrations.preset_files import ADDED_IN_0_12_0
 from osediff_video.options.model_labels import label_model
 from osediff_video.options.quoting import hide_folders, join_arguments
+from osediff_video.planning.image_model import UNNAMED
 from osediff_video.workflow.restore.corrections import recall_corrections
 from osediff_video.workflow.restore.records import label_used_model
 from osediff_video.workflow.restore.redo import group_words
-from osediff_video.workflow.restore.settings import DEFAULT_MODEL, SPECS, Settings
+from osediff_video.workflow.restore.settings import DEFAULT_MODEL, MODEL, SPECS, Settings
 
 NO_SETTINGS = ("--device", "--precision", "--engine", "--allow-damaged", "--format")
 BLEND = ("temporal", "temporal_strength")
@@ -25,15 +26,20 @@ class Comparison:
     def __init__(self, asked: Settings, keeps_corrections: bool = True) -> None:
         self.asked = asked
         self.keeps_corrections = keeps_corrections
-        self.fingerprints: dict[tuple[bool, str], set[str]] = {}
+        self.fingerprints: dict[tuple[bool, bool, str], set[str]] = {}
 
     def has_settings(self, record: Restored, is_photo: bool) -> bool:
         """Return whether a result has the asked settings, apart from its corrections that they leave open."""
+        if self._replaces_best(record):
+            return False
         corrections = self.recall(record, is_photo)
-        key = is_photo, repr(corrections)
+        is_best = record.model_name == BEST == self.asked.model_name
+        key = is_photo, is_best, repr(corrections)
         if key not in self.fingerprints:
             forms = [asked.keep(corrections, is_photo) for asked in list_stored_forms(self.asked)]
             models = self._model_names if forms[0].model == self.asked.model else {forms[0].model_name}
+            if is_best:  # it may have been the default
+                models = models | {DEFAULT_MODEL, UNNAMED}
             named = (replace(settings, model=name) for settings in forms for name in models)
             self.fingerprints[key] = {settings.compute_fingerprint(is_photo) for settings in named}
         return record.fingerprint in self.fingerprints[key]
@@ -48,7 +54,7 @@ class Comparison:
         differences = []
         has_other_label = label_used_model(record) != label_model(self.asked.model_name)
         is_same_model = earlier.get("--model") == asked.get("--model") or self._has_model(earlier)
-        if has_other_label and not is_same_model:
+        if self._replaces_best(record) or (has_other_label and not is_same_model):
             differences.append(f"model {label_used_model(record)}")
         if has_other_label or is_same_model:  # else only the option tells the two models apart
             earlier.pop("--model", None)
@@ -56,6 +62,11 @@ class Comparison:
         differences += [join_arguments(words) for flag, words in earlier.items() if words != asked.get(flag)]
         differences += [f"without {join_arguments(words)}" for flag, words in asked.items() if flag not in earlier]
         return differences
+
+    def _replaces_best(self, record: Restored) -> bool:
+        """Return whether another model is named for a result of `best`, whose record may name the usual one."""
+        is_named = self.asked.names(MODEL) and self.asked.model_name not in (BEST, UNNAMED)
+        return is_named and record.model_name == BEST
 
     def _has_model(self, options: dict[str, list[str]]) -> bool:
         return options.get("--model", [DEFAULT_MODEL])[-1] in self._model_names
