@@ -72,7 +72,7 @@ def write_inputs(folder):
     video(folder / "film.mkv", [40 * number for number in range(104)], (16, 16))  # two segments
     write_video(folder / "tape.avi", list(range(6)), time_base=Fraction(1, 25), codec="mpeg4", last_duration=1)
     shutil.copy(folder / "in.mp4", folder / "in.3gp")
-    names = ["in.png", "in.tif", "in_x4.png", "result.png", "good.png", "scans/a.png", "held-out/a.png"]
+    names = ["in.png", "in.tif", "in_x4.png", "result.png", "good.png", "scans/a.png", "held-out/a.png", "Family/a.jpg"]
     names += [f"{name}/{number:06}.png" for name in ("frames", "in") for number in (1, 2)]
     for name in ("samples/birthday.mp4", *(comparison.source.name for comparison in COMPARISONS.values())):
         if name.endswith(".jpg"):
