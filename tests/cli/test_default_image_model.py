@@ -14,7 +14,7 @@ from image_core.bundle import EMBEDDED, read_bundle, write_config
 from image_core.models.catalogue import models_folder
 from image_core.models.download.community import write_bundle
 from image_core.networks.community.catalogue import entries
-from osediff_video import Runner, Task, UpscaleOptions, chosen_model, probe, restore, upscale_image
+from osediff_video import Runner, Task, UpscaleOptions, chosen_model, probe, restore, upscale, upscale_image
 from osediff_video.planning.image_model import choose_image_model
 from tests.cli.test_restore import invoke, plan_file, write_clip, write_photo
 from tests.support.community_models import compact, write_model
@@ -71,7 +71,8 @@ def test_every_front_end_gives_an_image_the_pixels_of_best(tmp_path):
     assert invoke("upscale", "best/a.png", "--scale", "2", "-o", "single.png").exit_code == 0
     upscale_image("best/a.png", "call.png", scale=2)
     Runner().run(Task(Path("best/a.png"), Path("task.png"), True, options=UpscaleOptions(2)))
-    for result in ("out/a_x2.png", "single.png", "call.png", "task.png"):
+    upscale("best/a.png", "any.png", scale=2)
+    for result in ("out/a_x2.png", "single.png", "call.png", "task.png", "any.png"):
         assert np.array_equal(Image.open(result), expected), result
     assert chosen_model(probe("best/a.png")).name == "best"
     assert json.loads(invoke("probe", "best/a.png", "--json").stdout)["model"].startswith("best on")
