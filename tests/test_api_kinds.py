@@ -127,6 +127,7 @@ def test_tensors_of_frames_give_the_pixels_of_arrays(model):
         pytest.param(["lite", "fast", "module", "pipeline"], marks=pytest.mark.slow, id="others"),
     ],
 )
+@pytest.mark.slow
 def test_the_result_of_a_cuda_tensor_never_visits_the_host(device, names):
     command = [sys.executable, "-m", "tests.support.held_tensors", device, *names]
     done = subprocess.run(command, env=ENVIRONMENT, capture_output=True, text=True, timeout=1800)

@@ -97,6 +97,7 @@ FRONT_ENDS = {
 
 @integration
 @pytest.mark.parametrize("name", FRONT_ENDS)
+@pytest.mark.sample(3)
 def test_every_front_end_treats_an_untidy_folder_alike(family, loads, name):
     run, expected = FRONT_ENDS[name]
     write_clip(family / "old.mkv")

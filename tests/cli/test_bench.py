@@ -184,6 +184,7 @@ def test_the_long_job_follows_the_layout_and_is_bounded(tmp_path, monkeypatch):
 
 
 @pytest.mark.skipif(cores() < 2, reason="needs two cores")
+@pytest.mark.slow
 def test_the_long_job_runs_in_several_processes(tmp_path, monkeypatch):
     source = clip.write_clip(tmp_path / "in.mp4", 48, 32, 48)
     plan = probe(source, scale=2)

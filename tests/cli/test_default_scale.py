@@ -27,6 +27,7 @@ def read_width(path):
 @pytest.mark.parametrize(
     ("width", "factor"), [(720, 4), (1024, 4), (1280, 3), (1920, 2), (2560, 1.5), (3840, 1), (4200, 1)]
 )
+@pytest.mark.sample(3)
 def test_the_factor_and_the_name_follow_the_source(tmp_path, width, factor):
     source = write_strip(tmp_path / "a.mkv", width)
     name = f"a_x{factor}.mkv"

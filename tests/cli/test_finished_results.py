@@ -54,6 +54,7 @@ def without_later_settings(settings):
 
 
 @pytest.mark.parametrize("name", RELEASED_PRESETS)
+@pytest.mark.sample(3)
 def test_the_result_of_a_released_preset_counts(here, name):
     source, target = here / "in.mkv", here / "out.mkv"
     upscale_video(source, target, *as_released(name))

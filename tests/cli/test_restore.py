@@ -188,6 +188,7 @@ def test_a_folder_is_restored_once_and_as_its_printed_commands_do(family):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("suffix", [".jpg", ".png", ".webp", ".tif", ".avif", ".bmp"])
+@pytest.mark.sample(3)
 def test_restored_photographs_are_recognised_anywhere(family, suffix):
     restore(write_photo(family / f"a{suffix}"), "TV", model="fast")
     assert not list_targets(shutil.copytree("TV", "copy"))

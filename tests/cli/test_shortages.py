@@ -32,6 +32,7 @@ def command(clip, target, *words, before=""):
     return [sys.executable, "-c", code, "upscale", str(clip), "--scale", "2", "--device", "cpu", "-o", target, *words]
 
 
+@pytest.mark.slow
 def test_without_a_kernel_torch_computes_and_says_so(clip, tmp_path):
     words = command(clip, tmp_path / "out.mp4", "--end", "0.5", "-v", before="import platform; platform.machine = str")
     said = subprocess.run(words, capture_output=True, text=True, check=True).stderr
@@ -62,6 +63,7 @@ Job.add = add_and_limit
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux enforces the limit")
+@pytest.mark.slow
 def test_memory_that_runs_out_is_one_line_and_finished_frames_are_kept(clip, tmp_path):
     words = command(clip, tmp_path / "out.mp4", before=LIMIT_AFTER_A_SEGMENT)
     done = subprocess.run(words, capture_output=True, text=True, check=False)

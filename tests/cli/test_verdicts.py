@@ -271,6 +271,7 @@ def test_verdicts(model, settings, refusal, note):
         ("lite", {"prefilter": "deh264"}, "models pull deh264"),
     ],
 )
+@pytest.mark.sample(3)
 def test_bad_input_gets_one_verdict(job, model, settings, refusal):
     (job / "shots.toml").write_text("[[shot]]\nnumber = 2\nfidelity = 0.5\n")
     verdicts = collect_verdicts(model, settings)
@@ -389,6 +390,7 @@ def test_a_users_upscaler_is_judged_by_its_attributes(job):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("kind", KIND_NAMES)
+@pytest.mark.sample(3)
 def test_a_loaded_model_has_the_capabilities_of_its_bundle(models, kind):  # noqa: F811
     options = UpscaleOptions(2, prefilter="lite-x2" if kind == "community" else None)
     loaded = osediff_video.load_upscaler(models[kind], options, device="cpu")

@@ -177,6 +177,7 @@ def test_the_guard_brings_back_no_speckles(tmp_path, name):
 
 @pytest.mark.parametrize("margins", [(36, 0), (0, 44), (21, 30)], ids=["letterbox", "pillarbox", "window"])
 @pytest.mark.parametrize("subtitle", [False, True])
+@pytest.mark.sample(3)
 def test_bars_do_not_hide_noise_from_auto(tmp_path, margins, subtitle):
     def found(frames, name):
         return estimate_damage(probe(write_clip(tmp_path / name, frames, rate=25)), model="lite-x2").controls(

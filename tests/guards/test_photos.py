@@ -90,6 +90,7 @@ def test_the_generator_does_not_amplify_the_noise_that_auto_leaves(grainy_edge):
     assert result[:, :256].std() < restored[:, :128].std()
 
 
+@pytest.mark.slow
 def test_a_soft_lens_is_not_oversharpened(shared):
     folder = shared / "data" / "bench" / "RealSR20"
     model = load_upscaler("lite")

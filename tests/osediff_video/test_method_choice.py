@@ -88,6 +88,6 @@ def test_machines_with_different_gpus_do_not_share_a_job():
 def test_a_result_for_which_the_web_ui_named_the_former_default_counts():
     former = Settings(values={"temporal": "pixel", "temporal_strength": 0.5})
     fingerprint = former.compute_fingerprint(is_photo=False)
-    record = SimpleNamespace(fingerprint=fingerprint, corrections={}, options=[], settings={})
+    record = SimpleNamespace(fingerprint=fingerprint, corrections={}, options=[], settings={}, model_name="auto-crisp")
     assert Comparison(Settings(values={"temporal_strength": 0.5})).has_settings(record, is_photo=False)
     assert not Comparison(Settings(values={"temporal_strength": 0.6})).has_settings(record, is_photo=False)

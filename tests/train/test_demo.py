@@ -65,6 +65,7 @@ def demo(tmp_path_factory):
     return folder
 
 
+@pytest.mark.slow
 def test_the_page_shows_the_figures_the_videos_and_the_controls(demo):
     page = (demo / "index.html").read_text()
     files = re.findall(r'src="(.+?)"', page)

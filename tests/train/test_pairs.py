@@ -269,6 +269,7 @@ def write_source(folder, good, numbers, rate=25, change=lambda frame: resize(fra
         (range(3, 80), 26),
     ],
 )
+@pytest.mark.sample(3)
 def test_videos_may_start_apart_or_be_sped_up(tmp_path, good, numbers, rate):
     (source,) = open_sources(write_source(tmp_path, good, numbers, rate)).training
     assert source.offset == -numbers.start
@@ -287,6 +288,7 @@ def test_videos_may_start_apart_or_be_sped_up(tmp_path, good, numbers, rate):
         ({"numbers": range(80), "change": lambda frame: resize(0 * frame, (64, 48))}, "blank"),
     ],
 )
+@pytest.mark.sample(3)
 def test_videos_with_other_frames_are_refused_with_the_cause(tmp_path, good, source, cause):
     with pytest.raises(RecipeError, match=rf"poor\.mp4.*{cause}"):
         open_sources(write_source(tmp_path, good, **source))

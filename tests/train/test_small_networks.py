@@ -34,7 +34,7 @@ def test_the_detector_learns_where_print_is(material, tmp_path):
     assert odds[labels == YES].mean() > odds[labels == NO].mean() + 0.5
 
 
-@pytest.mark.integration
+@pytest.mark.slow
 def test_the_detector_learns_where_faces_are(material, tmp_path):
     face = cv2.circle(np.zeros((200, 200, 3), np.uint8), (100, 100), 45, (90, 140, 220), -1)
     cv2.imwrite(str(tmp_path / "face.png"), face)

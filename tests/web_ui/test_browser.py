@@ -38,6 +38,7 @@ def paused_times(page):
     return page.evaluate(f"{VIDEOS}.map((video) => video.currentTime)")
 
 
+@pytest.mark.slow
 def test_a_preview_plays_in_sync_is_saved_as_shown_and_goes_stale(page, films):
     page.locator("#file-input").set_input_files(films / "clip.mp4")
     shown_in(page.locator("#summary"), "256x144, H.264 MP4, 25")
@@ -116,6 +117,7 @@ def test_the_sample_takes_two_clicks_and_everything_fits_the_screen(page, films)
     clear(page, "sample_x1.mp4")
 
 
+@pytest.mark.slow
 def test_a_job_is_paused_survives_a_reload_and_its_result_plays_beside_the_source(page, films):
     control(page, "Model").select_option("none")
     open_source(page, "clip.mp4")

@@ -123,6 +123,7 @@ def test_the_audio_button_is_disabled_for_a_silent_video(page, films):
         until(page, f"document.querySelector('#audio').disabled === {silent}")
 
 
+@pytest.mark.slow
 def test_a_new_option_field_gets_a_control(chromium, films, tmp_path, monkeypatch):
     fields = (
         'glitter: float = option(1.0, help="Amount of glitter.", range=(0, 5), group="Effects", '

@@ -57,6 +57,7 @@ def assert_crop(page, width, height, left, top):
     assert_drawn(page, width, height, left, top)
 
 
+@pytest.mark.slow
 def test_the_crop_is_drawn_and_follows_the_mouse_and_the_keyboard(page):
     control(page, "Model").select_option("none")
     open_source(page, "bars.mp4")

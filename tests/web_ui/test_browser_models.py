@@ -141,6 +141,7 @@ def test_standard_has_one_entry_and_says_what_runs_in_its_place(page):
     shown_in(about, "Standard – Runs OSEDiff for this file")
 
 
+@pytest.mark.slow
 def test_the_small_installation_previews_and_offers_nothing_that_needs_torch(chromium, films, tmp_path, monkeypatch):
     monkeypatch.setenv("TEST_WITHOUT_TORCH", "1")
     with serving(films, tmp_path) as (served, _), looking(chromium, served) as page:

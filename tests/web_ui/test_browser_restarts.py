@@ -204,6 +204,7 @@ def test_a_hint_can_be_undone_after_its_result_is_made(chromium, home, has_own_s
         shown_in(page.locator("#total"), "1 file restored earlier with other settings")
 
 
+@pytest.mark.slow
 def test_open_files_are_planned_again_when_the_output_drive_is_back(chromium, home):
     Image.fromarray(sample_image(0)).save(home / "print.jpg")
     drive = home / "elsewhere"

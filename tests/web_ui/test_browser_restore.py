@@ -76,6 +76,7 @@ def test_the_settings_the_summary_and_the_preview_show_the_one_plan(page, films)
     assert control(page, "Keep file date").is_checked()
 
 
+@pytest.mark.slow
 def test_another_model_asks_to_replace_or_keep_both_and_a_bad_file_is_not_queued(page, films):
     (films / "two").mkdir()
     Image.fromarray(sample_image(0)).save(films / "two/a.png")
@@ -165,6 +166,7 @@ def test_all_waiting_jobs_are_cancelled_at_once(page, films):
         shown_in(job(page, "0.mp4"), "cancelled")
 
 
+@pytest.mark.slow
 def test_colour_and_faces_are_offered_for_photographs_and_tape_repairs_for_videos(page, films):
     Image.fromarray(sample_image(0)).save(films / "photo.png")
     unfold(page, "restoration")

@@ -223,6 +223,7 @@ def test_after_an_earlier_result_the_job_is_still_the_shown_plan(chromium, sourc
             button(page, "Close all").click()
 
 
+@pytest.mark.slow
 def test_reset_takes_back_the_trim_and_the_name_which_no_later_result_gets(page, films, tmp_path):
     write_video(films / "named.mp4", [512 * n for n in range(20)], size=(48, 64))
     control(page, "Model").select_option("none")

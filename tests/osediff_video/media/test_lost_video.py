@@ -107,6 +107,7 @@ def test_a_second_or_an_unknown_amount_is_serious(faults, is_partial, is_serious
     [(suffix, "zeroed") for suffix in CODECS]
     + [(suffix, "cut") for suffix in (".mkv", ".ts", ".avi", ".mpg", ".webm")],
 )
+@pytest.mark.sample(4)
 def test_a_hole_is_measured(encode, tmp_path, suffix, kind):
     faults, count = read_faults(tmp_path / f"in{suffix}", damage(encode(suffix), suffix, kind))
     assert 250 < count < 400 and faults.is_serious

@@ -242,6 +242,7 @@ def test_a_track_is_converted_where_the_muxer_refuses_a_packet(tmp_path, number,
 
 @pytest.mark.parametrize("codec", ["aac", "ac3", "libopus"])
 @pytest.mark.parametrize("start_s", [0, 1.5])
+@pytest.mark.sample(3)
 def test_a_losslessly_cut_mp4_keeps_the_start_of_its_audio_in_matroska(tmp_path, codec, start_s):
     ffmpeg(tmp_path, f"{VIDEO} {noise(0)} -g 250 -pix_fmt yuv420p -c:a {codec} long.mp4")
     ffmpeg(tmp_path, f"-ss {start_s} -i long.mp4 -c copy cut.mp4")

@@ -244,6 +244,7 @@ def encode_tiff(pixels, order, is_planar, predictor, tile):
 
 @pytest.mark.parametrize("dtype", ["u2", "f2", "f4", "f8"])
 @pytest.mark.parametrize("is_planar", [False, True])
+@pytest.mark.sample(3)
 def test_deep_tiffs_are_read_in_every_layout(tmp_path, dtype, is_planar):
     random = np.random.default_rng(0)
     for order, is_predicted, tile, channels in np.ndindex(2, 2, 2, 4):

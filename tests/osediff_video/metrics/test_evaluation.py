@@ -140,7 +140,7 @@ def test_text_scores_the_share_of_characters_that_are_read(folders, monkeypatch)
     assert score(*folders, "--text")["text"] == 0.75
 
 
-@pytest.mark.integration
+@pytest.mark.slow
 def test_flow_changes_the_temporal_scores_only(tmp_path):
     torch.manual_seed(0)
     torch.save(raft_small().state_dict(), tmp_path / "raft.pth")
@@ -215,6 +215,7 @@ def test_two_sequences_get_the_scores_of_their_videos(tmp_path):
 
 @pytest.mark.usefixtures("no_weights")
 @pytest.mark.parametrize("name", ALL_METRICS)
+@pytest.mark.sample(5)
 def test_a_score_that_is_named_is_given_or_is_an_error(name, tmp_path):
     pan = write_pan(tmp_path / "pan", "%d.png", range(2), noise=1)
     (tmp_path / "tiny").mkdir()

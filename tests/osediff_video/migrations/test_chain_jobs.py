@@ -80,6 +80,7 @@ def test_a_job_with_a_users_stage_or_model_goes_on(release, name):
 
 @pytest.mark.usefixtures("release")
 @pytest.mark.parametrize("options", [JOBS["restored"], JOBS["prefiltered_cascade"]], ids=["no prefilter", "x4"])
+@pytest.mark.sample(3)
 def test_another_chain_does_not_continue_a_job(options):
     outcome = run("upscale", "prefiltered", *options)
     assert outcome.exit_code == 1 and "--restart" in outcome.output

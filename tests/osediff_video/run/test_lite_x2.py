@@ -35,6 +35,7 @@ def model_of(result):
     ],
     ids=str,
 )
+@pytest.mark.sample(3)
 def test_the_factor_and_the_options_choose_the_model(tmp_path, asked, expected):
     assert model_of(upscale(write_clip(tmp_path / "in.mkv", pan(2, 16, 24)), **asked)) == expected
 

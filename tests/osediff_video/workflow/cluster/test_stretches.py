@@ -98,6 +98,7 @@ def by_stretches(source, target, model, stretches, options, encoding=EXACT):
 
 
 @pytest.mark.parametrize("temporal", ["pixel", *(pytest.param(other, marks=SLOW) for other in ("latent", "off"))])
+@pytest.mark.slow
 def test_stretches_in_any_order_give_the_file_of_one_run(video, model, tmp_path, temporal):
     options = VideoOptions(temporal=temporal)
     whole = upscale_video(video, tmp_path / "whole.mkv", model(), EXACT, options)
