@@ -115,6 +115,7 @@ def test_a_cartoon_is_left_alone(detect, shared):
     assert [face.weight for face in weigh_faces(cartoon, detect(cartoon, 1, 4), 4)] == [0]
 
 
+@pytest.mark.slow
 def test_crowds_large_faces_and_anamorphic_ones_are_found(detect, portrait):
     crowd = np.tile(portrait, (10, 20, 1))
     assert sum(face.weight > 0 for face in weigh_faces(crowd, detect(crowd, 1, 1), 1)) == 200

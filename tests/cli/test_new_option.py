@@ -94,7 +94,7 @@ print(json.dumps(found))
 """
 
 
-@pytest.mark.integration
+@pytest.mark.slow
 def test_one_field_is_all_that_an_option_needs(tmp_path, monkeypatch):
     write_video(tmp_path / "in.mkv", [0, 512], size=(16, 16))
     monkeypatch.syspath_prepend(ROOT / "docs")

@@ -62,6 +62,7 @@ def test_noise_on_a_gradient_has_no_halos():
     assert found(noisy([sky] * 2, 4)).dehalo <= 0.05
 
 
+@pytest.mark.slow
 def test_noise_that_rises_within_a_scene_is_removed(tmp_path):
     frames = [noisy([building()], np.clip(number - 20, 0, 7), number)[0] for number in range(44)]
     result, lanczos = restored(write_clip(tmp_path / "in.mkv", frames, rate=25), tmp_path)

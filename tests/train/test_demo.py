@@ -97,7 +97,7 @@ def test_only_adapters_and_the_first_layer_learn_and_vsd_moves_them(demo):
 
 @torch.no_grad()
 def test_the_imported_model_computes_what_was_trained(demo):
-    recipe, folder = prepare_demo(demo, SHORT).with_vsd
+    recipe, folder, _ = prepare_demo(demo, SHORT).with_vsd
     stage = build_stage(recipe, CPU)
     assert len(stage.parts.alpha_bars) == TIMESTEPS
     image = torch.rand(1, 3, 32, 32, generator=torch.Generator().manual_seed(0)) * 2 - 1

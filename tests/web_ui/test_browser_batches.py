@@ -33,6 +33,7 @@ def read_selected(page):
     return [int(name[4:7]) for name in page.locator("[aria-selected=true] .file-name").all_text_contents()]
 
 
+@pytest.mark.slow
 def test_files_are_selected_as_in_a_file_manager_and_restore_takes_the_selection(page, films):
     write_album(films / "album", 250)
     open_folder(page, "album", 250)

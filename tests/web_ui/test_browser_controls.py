@@ -35,6 +35,7 @@ def command_lacks(page, words):
     until(page, f"!document.querySelector('#command').value.includes({words!r})")
 
 
+@pytest.mark.slow
 def test_an_auto_slider_stands_at_its_value_and_a_nudge_starts_there(page, films):
     rng = np.random.default_rng(0)
     frames = [(frame + rng.normal(0, 8, (96, 128, 1))).clip(0, 255).astype(np.uint8) for frame in pan(12, 96, 128)]
@@ -81,6 +82,7 @@ def test_rare_settings_are_folded_and_tell_when_they_are_set(page):
     assert "--codec x265" in page.locator("#command").input_value()
 
 
+@pytest.mark.slow
 def test_a_control_that_does_not_apply_is_disabled_with_the_reason(page, films):
     write_model(films / "mine.pth", compact(2))
     write_model(films / "cleaner.pth", compact(1))
@@ -113,6 +115,7 @@ def test_a_control_that_does_not_apply_is_disabled_with_the_reason(page, films):
     assert control(page, "Bitrate").is_visible() and control(page, "Bitrate").get_attribute("aria-invalid") == "true"
 
 
+@pytest.mark.slow
 def test_the_audio_button_is_disabled_for_a_silent_video(page, films):
     write_video(films / "sound.mp4", [512 * n for n in range(12)], size=(36, 64), sound_from=Fraction(0))
     control(page, "Model").select_option("none")

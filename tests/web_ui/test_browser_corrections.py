@@ -66,6 +66,7 @@ def test_the_live_frame_and_the_comparison_follow_each_correction(page, films, n
         until(page, f"(one => one.{side}Height > one.{side}Width)(document.querySelector('.{pane} {tag}'))")
 
 
+@pytest.mark.slow
 def test_a_crop_turns_with_its_file_and_other_files_stay(page, films):
     write_video(films / "framed.mp4", [0, 512], size=(48, 64))
     control(page, "Model").select_option("none")

@@ -128,6 +128,7 @@ def test_a_cropped_job_lies_on_the_same_part_of_its_source(page, crop):
     clear(page, name)
 
 
+@pytest.mark.slow
 def test_the_picture_takes_the_shape_that_aspect_gives_it(page):
     def has_shape(selector, ratio):
         size = f"document.querySelector('{selector}').getBoundingClientRect()"
@@ -167,6 +168,7 @@ def test_an_untagged_tape_capture_is_shown_as_planned_and_the_preset_can_be_over
     shown_in(page.locator("#output-format"), "1620x1080")
 
 
+@pytest.mark.slow
 def test_a_photograph_takes_its_own_crop_but_not_that_of_the_videos(page, films):
     scan = sample_image(0, HEIGHT, WIDTH)
     Image.fromarray(scan).save(films / "scan.png")

@@ -49,6 +49,7 @@ def test_a_hint_changes_only_its_file(page, films):
     assert "--aspect" not in page.locator("#command").input_value()
 
 
+@pytest.mark.slow
 def test_the_settings_the_summary_and_the_preview_show_the_one_plan(page, films):
     write_video(films / "pal.mkv", [0, 512], size=(576, 720), codec="ffv1")
     control(page, "Model").select_option(label="Fast")

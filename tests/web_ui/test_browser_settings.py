@@ -239,6 +239,7 @@ def test_reset_takes_back_the_trim_and_the_name_which_no_later_result_gets(page,
     assert restore_as_shown(page, tmp_path) == "named.mp4"
 
 
+@pytest.mark.slow
 def test_a_drawn_crop_stays_with_its_file_and_other_changes_end_the_drawing(page, films):
     write_video(films / "larger.mp4", [0, 512], size=(96, 128))
     open_source(page, "clip.mp4")
@@ -252,6 +253,7 @@ def test_a_drawn_crop_stays_with_its_file_and_other_changes_end_the_drawing(page
     assert control(page, "Crop").input_value() == ""
 
 
+@pytest.mark.slow
 def test_the_model_of_a_preset_goes_with_it(page):
     open_source(page, "clip.mp4")
     for name, model in (("quick", "lite-x2-small"), ("plain", "auto")):
@@ -282,6 +284,7 @@ def test_a_saved_preset_leaves_the_rotation_with_its_file(page):
     assert "--rotate" not in page.locator("#command").input_value()
 
 
+@pytest.mark.slow
 def test_the_live_frame_is_the_paused_one_and_is_saved_in_its_shape(page, films):
     write_video(films / "wide pixels.mp4", [512 * n for n in range(75)], size=(36, 64), aspect=2)
     open_source(page, "wide pixels.mp4")

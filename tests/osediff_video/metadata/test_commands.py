@@ -74,6 +74,7 @@ def test_restore_writes_for_a_tv(family, settings, color):
 
 @needs_exiftool
 @pytest.mark.usefixtures("family")
+@pytest.mark.slow
 def test_the_albums(shared):
     albums = shared / "cases" / "albums"
     expected = {

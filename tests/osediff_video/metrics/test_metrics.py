@@ -142,6 +142,7 @@ def backbone(tmp_path_factory):
     return path
 
 
+@pytest.mark.slow
 def test_tlp_is_the_difference_of_two_steps(backbone):
     from osediff_video.metrics.networks import lpips_distance
 

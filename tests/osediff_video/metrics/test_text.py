@@ -51,7 +51,7 @@ def test_the_score_is_the_share_of_characters_read_in_the_same_places():
     assert np.isnan(score(flat(10), flat(40)))
 
 
-@pytest.mark.integration
+@pytest.mark.slow
 def test_what_is_written_follows_the_tags(tagging_bundle, monkeypatch):
     monkeypatch.setattr("image_core.prompts.prompter.load_reader", lambda: Noted(_0=["OPEN", "24 h"], _255=[]))
     image = to_tensor([flat(0), flat(255)])

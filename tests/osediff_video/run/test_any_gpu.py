@@ -200,7 +200,7 @@ def fail_above(monkeypatch, pixels, error):
     return computed
 
 
-@pytest.mark.integration
+@pytest.mark.slow
 def test_full_vram_leads_to_smaller_tiles_on_the_gpu(monkeypatch):
     image = sample_images(1, 160, 200)[0]
     computed = fail_above(monkeypatch, 80 * 100 - 1, fallback.FullMemoryError)

@@ -20,6 +20,7 @@ def source(tmp_path, monkeypatch):
     return write_video(tmp_path / "in.mp4", [6400 * number for number in range(100)], rate=2, last_duration=6400)
 
 
+@pytest.mark.slow
 def test_later_segments_are_encoded_while_the_first_waits(source, tmp_path, monkeypatch):
     third_begun = threading.Event()
     write = SegmentWriter.write

@@ -76,7 +76,7 @@ def test_a_flash_or_a_passing_shadow_changes_nothing(other):
     assert follow([1.5] * 20 + [other] * 8 + [1.5] * 20) == pytest.approx(1.5)
 
 
-@pytest.mark.integration
+@pytest.mark.slow
 def test_a_walk_into_daylight_is_even(tmp_path):
     source, result = run(tmp_path, WALK)
     levels = result.mean((1, 2, 3))

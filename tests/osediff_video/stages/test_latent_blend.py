@@ -56,6 +56,7 @@ def blend_video(upscaler, images):
     return list(upscale_frames(images, model=upscaler, video=VideoOptions(temporal="latent")))
 
 
+@pytest.mark.slow
 def test_the_blend_in_the_latent_calms_what_each_frame_invents(lite):
     clean, noisy = pan(5, 10, noise=6)
     truth = [lite([image])[0] for image in clean]
