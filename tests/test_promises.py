@@ -27,8 +27,8 @@ from tests.support.media_files import sample_image, write_video
 ROOT = Path(__file__).parents[1]
 RELEASES = ROOT / "tests" / "releases"
 
-REMOVED = ("ring", "feature_adversarial", "adversarial")
-"""Names that the manual of 0.13.0 shows and that are gone. The changelog gives the upgrade step of each."""
+REMOVED = ()
+"""Names that the manual of 0.14.0 shows and that are gone. The changelog gives the upgrade step of each."""
 
 
 def list_releases(with_folder):
@@ -36,7 +36,7 @@ def list_releases(with_folder):
 
 
 def test_the_names_in_the_manual_of_the_last_release_exist():
-    shown = set((RELEASES / "0.13.0" / "names.txt").read_text().splitlines())
+    shown = set((RELEASES / "0.14.0" / "names.txt").read_text().splitlines())
     offered = {*list_commands(), *list_recipe_keys(), *list_json_keys(), *list_models()}
     imports = {tuple(name.split()[1:3]) for name in shown if re.fullmatch(r"python \S+ \w+", name)}
     for module, name in imports:
@@ -46,7 +46,7 @@ def test_the_names_in_the_manual_of_the_last_release_exist():
 
 
 def test_the_changelog_names_what_was_removed():
-    upgrade_steps = (ROOT / "CHANGELOG.md").read_text().partition("\n## 0.13.0")[0]
+    upgrade_steps = (ROOT / "CHANGELOG.md").read_text().partition("\n## 0.14.0")[0]
     assert not [name for name in REMOVED if name not in upgrade_steps]
 
 

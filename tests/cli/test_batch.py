@@ -394,7 +394,7 @@ def test_the_plan_of_progressive_slats_is_that_of_the_job(shared):
 
 
 @integration
-@pytest.mark.parametrize("release", ["0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0", "0.13.0"])
+@pytest.mark.parametrize("release", ["0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0"])
 @pytest.mark.sample(3)
 def test_a_folder_that_a_release_half_restored_goes_on(family, release):
     """It has a finished photograph and video, a video with one finished segment, and a photograph that waits."""

@@ -1,6 +1,6 @@
 """Print the names that the manual of a release shows, one per line: run it in a checkout of that release.
 
-    git worktree add --detach OLD v0.13.0 && cd OLD && python HERE/list_names.py > HERE/0.13.0/names.txt
+    git worktree add --detach OLD v0.14.0 && cd OLD && python HERE/list_names.py > HERE/0.14.0/names.txt
 
 `tests/test_promises.py` checks that the current version still has them.
 """

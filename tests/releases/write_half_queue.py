@@ -1,11 +1,13 @@
 """Write a home folder in which `gui` has half finished its queue: run it in a release, with the archive's path.
 
 The web UI was started in ~/Family, and writes to ~/Videos. It has finished a.jpg and one segment of b.mkv, and c.png
-waits. The stored queue has HOME in place of the home folder.
+waits. The stored queue has HOME in place of the home folder. The note of where the originals are is left out:
+it holds for one machine.
 """
 
 import json
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -38,6 +40,7 @@ with tempfile.TemporaryDirectory() as folder:
         process.send_signal(signal.SIGINT)
     for entry in Path(folder).glob(".local/state/osediff/page/*/*.json"):
         entry.write_text(entry.read_text().replace(folder, "HOME"))
+    shutil.rmtree(Path(folder, ".local/state/osediff/originals"))
     with tarfile.open(sys.argv[1], "w:gz") as archive:
         for name in ("Family", "Videos", ".local/state"):
             archive.add(Path(folder, name), name)

@@ -24,7 +24,7 @@ def store(recipe):
 
 
 def test_the_recorded_runs_are_found():
-    assert {path.parents[1].name for path in RECORDED} >= {"0.4.0", "0.10.0", "0.11.0", "0.12.0", "0.13.0"}
+    assert {path.parents[1].name for path in RECORDED} >= {"0.4.0", "0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0"}
 
 
 @pytest.mark.parametrize("path", RECORDED, ids=lambda path: path.relative_to(RELEASES).as_posix())

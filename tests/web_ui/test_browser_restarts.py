@@ -62,7 +62,7 @@ def unpack_queue(release, home):
 
 
 @pytest.mark.sample(1)
-@pytest.mark.parametrize("release", ["0.10.0", "0.11.0", "0.12.0", "0.13.0"])
+@pytest.mark.parametrize("release", ["0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0"])
 def test_the_queue_and_the_settings_of_a_release_are_kept(chromium, home, release):
     unpack_queue(release, home)
     for place in (home / MEMORY, home / PRESET):

@@ -16,12 +16,12 @@ from tests.releases.write_chain_jobs import FINISHED, FRAMES, JOBS, PREFILTER, S
 pytestmark = pytest.mark.integration
 
 RELEASES = Path(__file__).parents[2] / "releases"
-SLOW = ("0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0")
-SAME_CHAIN = ("0.9.0", "0.10.0", "0.11.0", "0.12.0", "0.13.0")
+SLOW = ("0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0")
+SAME_CHAIN = ("0.9.0", "0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0")
 """They computed as this version does, so there is nothing to note."""
 
 
-@pytest.fixture(params=["0.5.0", "0.12.0", "0.13.0", *(pytest.param(one, marks=pytest.mark.slow) for one in SLOW)])
+@pytest.fixture(params=["0.5.0", "0.13.0", "0.14.0", *(pytest.param(one, marks=pytest.mark.slow) for one in SLOW)])
 def release(request, tmp_path, monkeypatch):
     """Work on a copy of the jobs, on the instruction set that they were begun with."""
     monkeypatch.chdir(shutil.copytree(RELEASES / request.param, tmp_path / "jobs"))
@@ -70,7 +70,7 @@ def test_a_split_job_goes_on_by_segments(release, name, job, is_planned_again, m
     check_result(release, name)
 
 
-@pytest.mark.parametrize("release", [*SLOW, "0.12.0", "0.13.0"], indirect=True)
+@pytest.mark.parametrize("release", [*SLOW, "0.13.0", "0.14.0"], indirect=True)
 @pytest.mark.parametrize("name", extensions.JOBS)
 @pytest.mark.sample(4)
 def test_a_job_with_a_users_stage_or_model_goes_on(release, name):

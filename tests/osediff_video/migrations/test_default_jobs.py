@@ -31,7 +31,7 @@ def test_a_default_job_resumes(release, name, tmp_path, monkeypatch):
     assert run(folder, name).already_finished
 
 
-@pytest.mark.parametrize("release", ["0.10.0", "0.11.0", "0.12.0", "0.13.0"])
+@pytest.mark.parametrize("release", ["0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0"])
 def test_a_tv_job_resumes_within_its_level(release, tmp_path):
     folder = Path(shutil.copytree(RELEASES / release, tmp_path / "jobs"))
     result = write_tv_job.run(folder)
