@@ -15,6 +15,7 @@ from tests.support.browser import (
     button,
     command_has,
     control,
+    looking,
     open_source,
     reload,
     start,
@@ -118,16 +119,15 @@ def test_the_rotation_of_a_preset_turns_the_crop_and_the_player(page, films, ser
     command_has(page, "--crop 44x48+20+0")
 
 
-def test_corrections_of_colour_are_not_remembered(page, served):
+def test_corrections_of_colour_are_not_remembered(chromium, page, served):
     stored = {"options.restore_color": 0.5, "options.force_color": True, "model": "none"}
     page.request.post(f"{served}/api/remember", data={"settings": stored, "output": ""})  # as release 0.13.0 did
-    page.evaluate("sessionStorage.clear()")
-    reload(page)
-    unfold(page, "restoration")
-    assert control(page, "Restore colour").input_value() == "0"
-    with page.expect_request("**/api/remember") as sent:
-        control(page, "Restore colour").fill("1")
-    assert sent.value.post_data_json["settings"] == {"model": "none"}
+    with looking(chromium, served) as fresh:  # an open tab keeps its own settings, and stores them at any time
+        unfold(fresh, "restoration")
+        assert control(fresh, "Restore colour").input_value() == "0"
+        with fresh.expect_response("**/api/remember") as answer:  # or it could arrive during the next test
+            control(fresh, "Restore colour").fill("1")
+        assert answer.value.request.post_data_json["settings"] == {"model": "none"}
 
 
 def read_number(page, label):
