@@ -1,4 +1,4 @@
-"""Every option takes effect or raises, at every entry point. The options are read from their dataclasses."""
+"""Every option takes effect or raises, at every entry point. The values are in support/option_trials.py."""
 
 from dataclasses import fields
 from functools import cache, partial
@@ -18,72 +18,17 @@ from osediff_video import (
     UpscaleOptions,
     VideoOptions,
     load_upscaler,
-    option_specs,
     upscale,
     upscale_frames,
     upscale_image,
 )
 from tests.support.community_models import compact, write_model
 from tests.support.media_files import sample_image
+from tests.support.option_trials import FIRST_TRIALS, SPECS
 
 pytestmark = pytest.mark.integration
 
-SPECS = {spec.name: spec for spec in option_specs()}
 ARGUMENTS = {UpscaleOptions: "options", VideoOptions: "video", Encoding: "encoding"}
-
-VALUES = {
-    "scale": 3, "prompt": "a cat", "negative_prompt": "blur", "tiny_decoder": "own", "prefilter": "x1.pth",
-    "faces": "auto", "tile_px": 32, "tile_overlap_px": 8, "batch": 2, "strength": 0.5, "size": "72x48",
-    "start_s": 0.05, "end_s": 0.05, "shots": "shots.toml", "uncertainty": "maps", "flow": "raft", "cuts": "cuts.txt",
-    "fps": 12, "crop": "16x16+2+0", "aspect": "2:1", "interpolate": "2x", "slow_motion": 2, "chroma_shift": "2,0",
-    "rotate": 90, "seed": 1, "fuse": False, "guard": False, "codec": "ffv1", "crf": 40, "preset": "ultrafast",
-    "pix_fmt": "yuv444p", "options": {"qp": "40"}, "frames": "%03d.tif", "bitrate": "20k", "input_matrix": "bt709",
-    "input_range": "full", "temporal": "off", "color_fix": "adain", "keep_names": False,
-}  # fmt: skip
-"""For options whose declaration does not tell another value that is worth trying."""
-
-BESIDE = {
-    "negative_prompt": {"guidance": 2},
-    "tile_px": {"tile_overlap_px": 8},
-    "tile_overlap_px": {"tile_px": 128},
-    "fps": {"interpolate": 50},
-    "latency_s": {"realtime": True},
-}
-"""What else has to be set, apart from what `ignored_if` declares."""
-
-INVISIBLE = {
-    "batch": "only speed and memory",
-    "tile_px": "only memory",
-    "tile_overlap_px": "only memory",
-    "strict": "nothing is lost here",
-    "allow_damaged": "nothing is damaged here",
-    "audio": "the clip is silent",
-    "keep_rotation": "the clip is upright",
-    "deinterlacer": "the clip is progressive",
-    "force_color": "the clip looks faded",
-    "record": "frames carry no metadata",
-    "max_zoom": "the clip needs less",
-}
-"""Options that leave these results as they are, and why. Each has tests of its own."""
-
-
-def choose_value(spec):
-    if spec.name in VALUES:
-        return VALUES[spec.name]
-    if spec.kind == "bool":
-        return not spec.default
-    if spec.kind == "choice":
-        return next(choice for choice in spec.choices if choice != spec.default)
-    assert spec.range, f"add a value of {spec.name} to VALUES"
-    least, most = spec.range
-    value = least + 0.8 * (most - least)
-    return round(value) if spec.integer else value
-
-
-def list_companions(spec):
-    """Return the values without which an option is switched off."""
-    off = [other for other, value in spec.ignored_if.items() if SPECS[other].default == value]
-    return {other: choose_value(SPECS[other]) for other in off} | BESIDE.get(spec.name, {})
 
 
 def group(values):
@@ -153,43 +98,55 @@ def write(function, source, name, **arguments):
 
 
 @cache
-def load_model():
-    return load_upscaler("fast")
+def load_model(options=None):
+    return load_upscaler("fast", options)
 
 
-@cache
-def configure(model, options=None):
-    """Return a model that was loaded with the options."""
-    return load_upscaler(getattr(model, "name", model), options)
+def by_name(call):
+    return partial(call, model="fast")
+
+
+def with_loaded_model(call):
+    return lambda **given: call(model=load_model(), **given)
+
+
+def upscale_arrays(**given):
+    return list(upscale_frames(list(FRAMES), **given))
+
+
+def upscale_live(**given):
+    return list(upscale_frames(decode("in.mkv"), max_delay_frames=99, **given))
 
 
 TAKE_ALL = {
-    "video file": partial(write, upscale, "in.mkv", "out.mkv"),
-    "image file, upscale": partial(write, upscale, "in.png", "out.png"),
+    "video file, by name": by_name(partial(write, upscale, "in.mkv", "out.mkv")),
+    "video file": with_loaded_model(partial(write, upscale, "in.mkv", "out.mkv")),
+    "image file, upscale": with_loaded_model(partial(write, upscale, "in.png", "out.png")),
 }
-SEQUENCE = {"image sequence": partial(write, upscale, "frames", "out")}
+SEQUENCE = {"image sequence": with_loaded_model(partial(write, upscale, "frames", "out"))}
 TAKE_VIDEO = {
-    "arrays": lambda **given: list(upscale_frames(list(FRAMES), **given)),
-    "tensors": partial(upscale_frames, TENSORS),
-    "av frames, live": lambda **given: list(upscale_frames(decode("in.mkv"), max_delay_frames=99, **given)),
+    "arrays, by name": by_name(upscale_arrays),
+    "tensors": with_loaded_model(partial(upscale_frames, TENSORS)),
+    "av frames, live": with_loaded_model(upscale_live),
 }
 TAKE_IMAGE = {
-    "image file": partial(write, upscale_image, "in.png", "out.png"),
-    "bytes": lambda **given: upscale_image(Path("in.png").read_bytes(), **given),
-    "array": partial(upscale_image, FRAMES[0]),
-    "PIL image": partial(upscale_image, Image.fromarray(FRAMES[0])),
-    "av frame": lambda **given: upscale_image(decode("in.mkv")[0], **given),
-    "tensor, options of the model": lambda **given: upscale_image(TENSORS[0], model=configure(**given)),
-    "the model alone": lambda **given: configure(**given)(TENSORS[0]),
+    "image file": with_loaded_model(partial(write, upscale_image, "in.png", "out.png")),
+    "bytes": with_loaded_model(lambda **given: upscale_image(Path("in.png").read_bytes(), **given)),
+    "array": with_loaded_model(partial(upscale_image, FRAMES[0])),
+    "PIL image, by name": by_name(partial(upscale_image, Image.fromarray(FRAMES[0]))),
+    "av frame": with_loaded_model(lambda **given: upscale_image(decode("in.mkv")[0], **given)),
+    "tensor, options of the model": lambda **given: upscale_image(TENSORS[0], model=load_model(**given)),
+    "the model alone": lambda **given: load_model(**given)(TENSORS[0]),
 }
 ENTRY_POINTS = {
     UpscaleOptions: TAKE_ALL | TAKE_VIDEO | TAKE_IMAGE,
     VideoOptions: TAKE_ALL | SEQUENCE | TAKE_VIDEO,
     Encoding: TAKE_ALL | SEQUENCE,
 }
+"""Each function gets a model both by name and loaded."""
 
 
-def observe(call, model, values):
+def observe(call, values):
     """Return the result of a call and the stages that ran, since a repair leaves a sound picture as it is."""
     stages = []
     list_stages = osediff_video.chain.list_stages
@@ -201,35 +158,32 @@ def observe(call, model, values):
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(osediff_video.chain, "list_stages", record_stages)
-        return describe(call(model=model, **group(values))), stages
+        return describe(call(**group(values))), stages
 
 
 @cache
-def observe_without(call, model, **values):
-    return observe(call, model, values)
+def observe_without(call, **values):
+    return observe(call, values)
 
 
 def test_every_field_is_an_option():
     names = [field.name for owner in ARGUMENTS for field in fields(owner)]
     assert sorted(names) == sorted([*SPECS, "from_preset"])
-    assert SPECS.keys() >= {*VALUES, *BESIDE, *INVISIBLE}
+    assert FIRST_TRIALS.keys() == SPECS.keys()
 
 
 @pytest.mark.parametrize("name", SPECS)
-@pytest.mark.parametrize("is_loaded", [True, pytest.param(False, marks=pytest.mark.slow)], ids=["loaded", "named"])
-def test_an_option_takes_effect_or_raises(is_loaded, name, folder, monkeypatch):
+def test_an_option_takes_effect_or_raises(name, folder, monkeypatch):
     monkeypatch.chdir(folder)
-    model = load_model() if is_loaded else "fast"
-    spec = SPECS[name]
-    companions = list_companions(spec)
-    values = companions | {name: choose_value(spec)}
-    words = [word for one in values for word in (one, SPECS[one].flag)]
+    trial = FIRST_TRIALS[name]
+    words = [word for one in trial.settings for word in (one, SPECS[one].flag)]
     ignoring = []
-    for entry_point, call in ENTRY_POINTS[spec.owner].items():
+    for entry_point, call in ENTRY_POINTS[SPECS[name].owner].items():
         try:
-            seen = observe(call, model, values)
+            seen = observe(call, trial.settings)
         except (ValueError, OseDiffError) as error:
-            assert any(word in str(error) for word in [*words, str(values[name])]), (entry_point, error)
+            assert any(word in str(error) for word in [*words, str(trial.value)]), (entry_point, error)
         else:
-            ignoring += [entry_point] if seen == observe_without(call, model, **companions) else []
-    assert name in INVISIBLE or not ignoring
+            if not trial.invisible and seen == observe_without(call, **trial.companions):
+                ignoring.append(entry_point)
+    assert not ignoring

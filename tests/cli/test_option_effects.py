@@ -2,6 +2,7 @@
 
 import functools
 import json
+import operator
 import os
 from fractions import Fraction
 
@@ -12,12 +13,22 @@ import pytest
 from PIL import Image
 
 from cli.main import cli
-from osediff_video import UpscaleOptions, upscale, upscale_image
+from osediff_video import Encoding, UpscaleOptions, upscale, upscale_image
 from osediff_video.media.probe import probe
 from tests.cli.test_cli import run
 from tests.support.media_files import read, sample_image, write_video
+from tests.support.option_trials import TRIALS, list_words
 
 pytestmark = pytest.mark.integration
+
+CASES = {
+    f"{job}-{trial.id}": (job, list_words(trial.companions), trial.words)
+    for trial in TRIALS
+    for job in trial.changes.split()
+}
+"""The job, the words that both runs get, and those that one adds."""
+CASES["image-tile_px=128"] = ("image", ["--model", "lite", "--scale", "8"], ["--tile", "128"])
+CASES["image-precision=bf16"] = ("image", [], ["--precision", "bf16"])
 
 
 @pytest.fixture(scope="module")
@@ -30,26 +41,6 @@ def photo(tmp_path_factory):
 def by_command(photo, target, model, *words):
     run("image", photo, "-o", target, "--model", model, "--overwrite", *words)
     return np.asarray(Image.open(target))
-
-
-@pytest.fixture(scope="module")
-def made_with(photo, tiny_bundle, tmp_path_factory):
-    """Returns what the command makes of the photo with some words, each once."""
-    target = tmp_path_factory.mktemp("made") / "b.png"
-    return functools.cache(lambda *words: by_command(photo, target, tiny_bundle.path, *words))
-
-
-@pytest.mark.parametrize(
-    "words",
-    ["--scale 3", "--strength 0.4", "--adaptive", "--guidance 3", "--guidance 3 + --negative-prompt blurry",
-     "--lora-scale 0.2", "--color-fix none", "--keep-tones", "--prompt cat", "--model lite --scale 8 + --tile 128",
-     "--precision bf16"],
-)  # fmt: skip
-@pytest.mark.sample(6)
-def test_an_option_changes_the_image(words, made_with):
-    common, _, added = words.rpartition(" + ")
-    base = ["--precision", "fp32", "--scale", "2", *common.split()]  # click takes the last of two
-    assert not np.array_equal(made_with(*base, *added.split()), made_with(*base))
 
 
 def test_what_decides_no_pixel_of_an_image_arrives(photo, tiny_bundle, tmp_path):
@@ -87,34 +78,41 @@ def packets(path):
         return [(packet.pts, packet.is_keyframe, bytes(packet)) for packet in container.demux(video=0) if packet.size]
 
 
-@pytest.fixture(scope="module")
-def moving(tmp_path_factory):
-    """A clip with noise, that every blend changes, and large enough for an encoder that decides the same again."""
-    draw = np.random.default_rng(1)
-    images = [np.clip(sample_image(n, 96, 256) + draw.integers(-20, 20, (96, 256, 3)), 0, 255).astype(np.uint8)
-              for n in range(6)]  # fmt: skip
-    path = tmp_path_factory.mktemp("moving") / "in.mkv"
-    return write_video(path, [40 * n for n in range(6)], time_base=Fraction(1, 1000), images=images,
-                       size=(96, 256), last_duration=40)  # fmt: skip
+def write_noisy(path, size):
+    """Write a clip that every blend changes."""
+    noise = np.random.default_rng(1).integers(-20, 20, (6, *size, 3))
+    images = [np.clip(sample_image(n, *size) + noise[n], 0, 255).astype(np.uint8) for n in range(6)]
+    times = [40 * n for n in range(6)]
+    return write_video(path, times, time_base=Fraction(1, 1000), images=images, size=size, last_duration=40)
 
 
 @pytest.fixture(scope="module")
-def unchanged(moving, tmp_path_factory):
-    target = tmp_path_factory.mktemp("plain") / "out.mkv"
-    run("upscale", moving, "-o", target, "--model", "lite", "--scale", "1")
-    return packets(target)
+def clips(tmp_path_factory):
+    """A small clip for the model, and one that is large enough for x264 to give the same bits each time."""
+    folder = tmp_path_factory.mktemp("clips")
+    return {"video": write_noisy(folder / "small.mkv", (32, 48)), "file": write_noisy(folder / "large.mkv", (96, 256))}
 
 
-@pytest.mark.parametrize(
-    "words",
-    ["--start 0.1", "--end 0.2", "--temporal off", "--temporal-strength 0.2", "--size 300x100", "--scale 1.5",
-     "--strength 0.3", "--adaptive", "--color-fix adain", "--keep-tones", "--codec x265", "--crf 40",
-     "--preset ultrafast", "--pix-fmt yuv444p", "--encoder-option g=2"],
-)  # fmt: skip
-@pytest.mark.sample(3)
-def test_an_option_changes_the_video(words, moving, unchanged, tmp_path):
-    run("upscale", moving, "-o", tmp_path / "a.mkv", "--model", "lite", "--scale", "1", *words.split())
-    assert packets(tmp_path / "a.mkv") != unchanged
+@pytest.fixture(scope="module")
+def made_with(photo, tiny_bundle, clips, tmp_path_factory):
+    """Returns what the command makes of a job's source with some words, each once. Of two flags, the last counts."""
+    usual = {"video": ["--model", "lite", "--codec", "ffv1"], "file": ["--model", "none"]}
+
+    @functools.cache
+    def make(job, *words):
+        folder = tmp_path_factory.mktemp("made")
+        if job == "image":
+            return by_command(photo, folder / "a.png", tiny_bundle.path, "--precision", "fp32", "--scale", 2, *words)
+        run("upscale", clips[job], "-o", folder / "a.mkv", "--scale", 1, *usual[job], *words)
+        return packets(folder / "a.mkv")
+
+    return make
+
+
+@pytest.mark.parametrize(("job", "common", "added"), CASES.values(), ids=CASES)
+def test_an_option_changes_the_result(job, common, added, made_with):
+    is_equal = np.array_equal if job == "image" else operator.eq
+    assert not is_equal(made_with(job, *common, *added), made_with(job, *common))
 
 
 def test_crop_and_keep_date_arrive(here):
@@ -124,9 +122,11 @@ def test_crop_and_keep_date_arrive(here):
     assert "nothing to do" in run(*words)
 
 
-def test_the_library_has_the_commands_defaults(moving, unchanged, tmp_path):
-    upscale(moving, tmp_path / "b.mkv", model="lite", scale=1)
-    assert packets(tmp_path / "b.mkv") == unchanged
+def test_the_library_has_the_commands_defaults(clips, made_with, tmp_path):
+    upscale(clips["video"], tmp_path / "a.mkv", model="lite", scale=1, encoding=Encoding("ffv1"))
+    assert packets(tmp_path / "a.mkv") == made_with("video")
+    upscale(clips["file"], tmp_path / "b.mkv", model="none", scale=1)
+    assert packets(tmp_path / "b.mkv") == made_with("file")
     assert UpscaleOptions() == UpscaleOptions(**{
         one.name: one.default for one in cli.get_command(click.Context(cli), "upscale").params
         if one.name in UpscaleOptions.__dataclass_fields__ and one.name != "scale" and one.default is not None

@@ -5,7 +5,7 @@ The library is replaced by recorders; what it does with a value is tested there.
 
 import json
 import re
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from fractions import Fraction
 from pathlib import Path
 from types import SimpleNamespace
@@ -14,11 +14,12 @@ import numpy as np
 import pytest
 
 from image_core.options.upscale import UpscaleOptions
-from osediff_video import Encoding, VideoOptions, option_specs
+from osediff_video import Encoding, VideoOptions
 from osediff_video.workflow.batch.videos import VideoWork
-from tests.support.recorded_calls import OPTIONS, Row, difference, invoke, recorder
+from tests.support.option_trials import SPECS, TRIALS, list_words
+from tests.support.recorded_calls import OPTIONS, difference, invoke, recorder
 
-MODEL_CALL, VIDEO, ENCODING = "load.options", "run.options", "run.encoding"
+CALLS = {UpscaleOptions: "load.options", VideoOptions: "run.options", Encoding: "run.encoding"}
 
 
 @pytest.fixture(autouse=True)
@@ -29,106 +30,60 @@ def _any_model(monkeypatch):
         monkeypatch.setattr(f"osediff_video.{module}.resolve_job", lambda *_, **__: accepted)
 
 
-def model(field, value):
-    return {f"{MODEL_CALL}.{field}": value}
+@pytest.fixture
+def here(here):
+    """The working folder, with the files that the trials name."""
+    (here / "SHOTS").rename(here / "shots.toml")
+    (here / "cuts.txt").write_text("0.04")
+    return here
 
 
-def video(field, value):
-    return {f"{VIDEO}.{field}": value}
-
-
-def row_of(spec):
-    """Return a row with a valid value that is not the default; None where the field suggests none."""
-    call = {UpscaleOptions: MODEL_CALL, VideoOptions: VIDEO, Encoding: ENCODING}[spec.owner]
-    least, most = spec.range or (0, 40)
-    numbers = [round(least) + 1] if spec.integer else [(least + min(most, least + 40)) / 2, least + 0.125]
-    candidates = {"bool": [True, False], "number": numbers}.get(spec.kind, [*spec.choices, "X1"])
-    for value in candidates:
-        with suppress(ValueError):
-            if spec.parse(value) not in (spec.default, "auto"):
-                return Row(spec.words(value), {f"{call}.{spec.name}": spec.parse(value)})
-    return None
+def make_row(trial):
+    """Return the words of a trial, with its flag first, and the values that they must change."""
+    words = [*trial.words, *list_words(trial.companions)]
+    changes = {f"{CALLS[SPECS[name].owner]}.{name}": value for name, value in trial.settings.items()}
+    if trial.name == "keep_grid":
+        words += ["--model", "other"]
+        changes["load.model"] = "other"
+    if trial.name == "size":
+        changes["load.any_factor"] = True
+    return tuple(words), changes
 
 
 SHARED = {
-    **{spec.flag: row for spec in option_specs() if (row := row_of(spec))},
-    "--scale": Row(["--scale", "3"], model("scale", 3.0)),
-    "--negative-prompt": Row(
-        ["--guidance", "3", "--negative-prompt", "blurry"], model("negative_prompt", "blurry") | model("guidance", 3.0)
-    ),
-    "--keep-grid": Row(["--model", "other", "--keep-grid"], model("keep_grid", True) | {"load.model": "other"}),
-    "--chroma-shift": Row(["--chroma-shift", "-2.5,0"], video("chroma_shift", "-2.5,0")),
-    "--face-strength": Row(["--faces", "--face-strength", "0.5"], model("face_strength", 0.5) | model("faces", "auto")),
-    "--force-color": Row(
-        ["--restore-color", "1", "--force-color"], model("force_color", True) | model("restore_color", 1)
-    ),
-    "--tile": Row(["--tile", "256"], model("tile_px", 256)),
-    "--tiny-decoder": Row(["--tiny-decoder", "TINY"], model("tiny_decoder", "TINY")),
-    "--crop": Row(["--crop", "16x8+2+2"], video("crop", "16x8+2+2")),
-    "--model": Row(["--model", "other"], {"load.model": "other"}),
-    "--device": Row(["--device", "cuda:1"], {"load.device": "cuda:1"}),
-    "--engine": Row(["--engine", "kernel"], {"load.engine": "kernel"}),
-    "--precision": Row(["--precision", "bf16"], {"load.precision": "bf16"}),
-    "--size": Row(["--size", "300x100"], video("size", "300x100") | {"load.any_factor": True}),
-    "--start": Row(["--start", "1:02.5"], video("start_s", Fraction(125, 2))),
-    "--end": Row(["--end", "2:00"], video("end_s", Fraction(120))),
-    "--fps": Row(["--fps", "30000/1001"], video("fps", Fraction(30000, 1001))),
-    "--flow": Row(["--flow", "weights.pth"], video("flow", "weights.pth")),
-    "--shots": Row(["--shots", "SHOTS"], video("shots", "SHOTS")),
-    "--latency": Row(["--realtime", "--latency", "2"], video("latency_s", 2.0) | video("realtime", True)),
-    "--uncertainty": Row(["--uncertainty", "MAPS"], video("uncertainty", "MAPS")),
-    "--codec": Row(["--codec", "x265"], {f"{ENCODING}.codec": "x265"}),
-    "--bitrate": Row(["--bitrate", "2M"], {f"{ENCODING}.bitrate": "2M"}),
-    "--preset": Row(["--preset", "slow"], {f"{ENCODING}.preset": "slow"}),
-    "--pix-fmt": Row(["--pix-fmt", "yuv444p"], {f"{ENCODING}.pix_fmt": "yuv444p"}),
-    "--encoder-option": Row(["--encoder-option", "g=2"], {f"{ENCODING}.options": {"g": "2"}}),
-    "--overwrite": Row(["--overwrite"], {"run.overwrite": True}),
-    "--output": Row(["--output", "OTHER.mkv"], {"run.target": Path("OTHER.mkv")}),
-    "--restart": Row(["--restart"], {"run.restart": True}),
-    "--at": Row(["--at", "0.5"], {"run.at_s": Fraction(1, 2)}),
-    "--seconds": Row(["--seconds", "2.5"], {"run.seconds": Fraction(5, 2)}),
+    **dict(make_row(trial) for trial in TRIALS if all(SPECS[name].commands != () for name in trial.settings)),
+    ("--model", "other"): {"load.model": "other"},
+    ("--device", "cuda:1"): {"load.device": "cuda:1"},
+    ("--engine", "kernel"): {"load.engine": "kernel"},
+    ("--precision", "bf16"): {"load.precision": "bf16"},
+    ("--overwrite",): {"run.overwrite": True},
+    ("--output", "OTHER.mkv"): {"run.target": Path("OTHER.mkv")},
+    ("--restart",): {"run.restart": True},
+    ("--at", "0.5"): {"run.at_s": Fraction(1, 2)},
+    ("--seconds", "2.5"): {"run.seconds": Fraction(5, 2)},
+}
+
+TESTED_ELSEWHERE = {
+    *("--json", "--estimate", "--verbose", "--dry-run"),  # with what is printed
+    "--threads",  # tests/osediff_video/run/test_processes.py
+    "--on-done",  # tests/osediff_video/workflow/test_watch.py
+    *("--only-below", "--between", "--background", "--name"),  # test_library.py
+    "--preset-file",  # test_presets.py
+    "--format",  # test_folders_and_albums.py
+    *("--segments", "--allow-mixed", "--workers", "--cluster"),  # below, as the next three
+    *("--worker-cores", "--ship-input", "--allow-public"),
 }
 
 
-PRINTED = {"--json", "--estimate", "--verbose", "--dry-run"}
-"""Changes what is said, not what is done; tested with what is said."""
-
-
-OF_CORES = {"--threads"}
-"""Limits the whole process; tests/osediff_video/run/test_processes.py."""
-
-
-OF_RESULTS = {"--on-done"}
-"""Begins when the work has ended; tests/osediff_video/workflow/test_watch.py."""
-
-
-OF_LIBRARIES = {"--only-below", "--between", "--background", "--name"}
-"""Choose files, names and hours; tests/cli/test_library.py."""
-
-
-OF_FILES = {"--preset-file"}
-"""Changes the defaults of all others; tests/cli/test_presets.py."""
-
-
-OF_A_FARM = {
-    "--segments",
-    "--allow-mixed",
-    "--workers",
-    "--cluster",
-    "--worker-cores",
-    "--ship-input",
-    "--allow-public",
-}
-"""Leave the way of `upscale_video`; tested below."""
-
-
-NOT_OF_PREVIEW = {"--output", "--overwrite"}
-
-
-def record_jobs(monkeypatch, calls):
-    """End the runner's work on a video once it has its order and its model."""
-    job = recorder(calls, "run", ("order", "upscaler"), ends=True)
-    monkeypatch.setattr(VideoWork, "run", lambda work, _: job(work.task.order, work._load()))
+def list_rows(command, without=()):
+    """Return the flag, the words and the changes of each shared row. Every other option must be named in `without`."""
+    rows = []
+    for words, changes in SHARED.items():
+        for flag in {words[0], words[0].replace("--no-", "--")} & OPTIONS[command] - set(without):
+            rows.append((flag, words, changes))
+    missing = OPTIONS[command] - {flag for flag, _, _ in rows} - set(without)
+    assert not missing, f"{command}: no row for {missing}"
+    return rows
 
 
 def record(monkeypatch, *words):
@@ -136,7 +91,8 @@ def record(monkeypatch, *words):
     calls = {}
     load = recorder(calls, "load", ("model", "options"), result="the upscaler")
     monkeypatch.setattr("osediff_video.api.loading.load_upscaler", load)
-    record_jobs(monkeypatch, calls)
+    job = recorder(calls, "run", ("order", "upscaler"), ends=True)
+    monkeypatch.setattr(VideoWork, "run", lambda work, _: job(work.task.order, work._load()))
     sample = ("source", "file", "upscaler", "encoding", "options", "at_s", "seconds", "progress")
     monkeypatch.setattr("osediff_video.workflow.preview.sample.make_sample", recorder(calls, "run", sample, ends=True))
     monkeypatch.setattr(
@@ -152,29 +108,24 @@ def record(monkeypatch, *words):
 @pytest.mark.usefixtures("here")
 def test_every_shared_option_reaches_the_library(command, monkeypatch):
     before = record(monkeypatch, command, "in.mkv", "--scale", "2")
-    missing = OPTIONS[command] - set(SHARED) - PRINTED - OF_CORES - OF_FILES - OF_A_FARM - OF_RESULTS - OF_LIBRARIES
-    missing -= {"--format"}  # tests/cli/test_folders_and_albums.py
-    assert not missing, f"{command}: no row for {missing}"
-    for option in sorted(OPTIONS[command] & set(SHARED)):
-        row = SHARED[option]
-        if command == "preview" and option in NOT_OF_PREVIEW:
-            continue
-        after = record(monkeypatch, command, "in.mkv", "--scale", "2", *row.words)
-        changes = dict(row.changes)
-        if command == "probe":  # loads no model: of its options only the scale and which one decide the plan
-            changes = {"run.scale" if key == f"{MODEL_CALL}.scale" else key: value for key, value in changes.items()}
-            changes = {key: value for key, value in changes.items() if not key.startswith(MODEL_CALL)}
-            changes.pop("load.any_factor", None)
-        changed = difference(before, after)
+    own = {"--output", "--overwrite"} if command == "preview" else set()  # see the test of where it writes
+    for flag, words, changes in list_rows(command, TESTED_ELSEWHERE | own):
+        changed = difference(before, record(monkeypatch, command, "in.mkv", "--scale", "2", *words))
         if command in ("upscale", "plan"):  # what is planned has the same scale
-            assert changed.pop("run.scale", None) == changed.get(f"{MODEL_CALL}.scale")
-            assert changed.pop("run.keeps_private", True) == (option != "--output")
-        for name in ("scale", "size"):  # part of the default name
-            if option == f"--{name}":
-                changed.pop("run.target", None)
-                changed.pop(f"{MODEL_CALL}.scale", None) if name == "size" else None
-                changed.pop("run.scale", None) if name == "size" else None
-        assert changed == changes, f"{command} {option}"
+            assert changed.pop("run.scale", None) == changed.get("load.options.scale")
+            assert changed.pop("run.keeps_private", True) == (flag != "--output")
+        if flag in ("--scale", "--size"):  # part of the default name
+            changed.pop("run.target", None)
+        if flag == "--size":
+            changed.pop("load.options.scale", None)
+            changed.pop("run.scale", None)
+        assert changed == (select_planned(changes) if command == "probe" else changes), words
+
+
+def select_planned(changes):
+    """Return what `probe` passes on. It loads no model, of whose options only the scale decides the plan."""
+    renamed = {key.replace("load.options.scale", "run.scale"): value for key, value in changes.items()}
+    return {key: value for key, value in renamed.items() if not key.startswith(("load.options", "load.any_factor"))}
 
 
 @pytest.mark.usefixtures("here")
@@ -229,23 +180,6 @@ def test_options_for_workers_reach_the_library(monkeypatch):
     assert call("--workers", "2")["run.settings.cluster"] is None
 
 
-@pytest.mark.usefixtures("here")
-def test_every_option_of_assemble_reaches_the_library(monkeypatch):
-    def call(*words):
-        calls = {}
-        monkeypatch.setattr(
-            "osediff_video.workflow.cluster.assemble.assemble_job", recorder(calls, "call", ("target",), ends=True)
-        )
-        invoke("assemble", "out.mkv", *words)
-        return calls
-
-    assert OPTIONS["assemble"] == {"--source", "--allow-damaged", "--overwrite", "--json", "--verbose"}
-    before = call()
-    assert before == {"call.target": Path("out.mkv"), "call.source": None, "call.overwrite": False}
-    assert difference(before, call("--source", "a.mkv")) == {"call.source": Path("a.mkv")}
-    assert difference(before, call("--overwrite")) == {"call.overwrite": True}
-
-
 def test_preview_writes_where_it_is_told(here, monkeypatch):
     calls = {}
     check = recorder(calls, "check", ("source", "target", "overwrite"), ends=True)
@@ -270,67 +204,38 @@ def test_every_option_of_compare_reaches_the_library(monkeypatch):
 
     before = call()
     assert before["run.target"] == Path("in_vs_in.mp4")
-    rows = {option: SHARED[option] for option in OPTIONS["compare"] - {"--layout", "--verbose"}}
-    rows["--layout"] = Row(["--layout", "wipe"], {"open.layout": "wipe"})
-    for option, row in rows.items():
-        assert difference(before, call(*row.words)) == row.changes, option
+    assert difference(before, call("--layout", "wipe")) == {"open.layout": "wipe"}
+    for _, words, changes in list_rows("compare", {"--layout", "--verbose"}):
+        assert difference(before, call(*words)) == changes, words
 
 
 @pytest.mark.usefixtures("here")
 def test_every_option_of_watch_reaches_the_library(monkeypatch):
     def call(*words):
         calls = {}
-        load = recorder(calls, "load", ("model", "options"), result="the upscaler")
-        monkeypatch.setattr("osediff_video.api.loading.load_upscaler", load)
-        record_jobs(monkeypatch, calls)
         files = recorder(calls, "files", ("folder", "settle_s"), result=[Path("IN/in.mkv")])
         monkeypatch.setattr("osediff_video.workflow.batch.watch.complete_files", files)
-        invoke("watch", "IN", "-o", "OUT", "--scale", "2", *words)
-        return calls
+        return record(monkeypatch, "watch", "IN", "-o", "OUT", "--scale", "2", *words) | calls
 
     Path("IN").mkdir()
     Path("in.mkv").rename("IN/in.mkv")
     before = call()
     assert before["files.folder"] == Path("IN") and before["run.target"] == Path("OUT/in_x2.mkv")
-    assert (
-        OPTIONS["watch"] - set(SHARED) - OF_CORES
-        == {"--settle", "--once", "--verbose"} | OF_FILES | OF_RESULTS | OF_LIBRARIES
-    )
-    for option in sorted(OPTIONS["watch"] & set(SHARED) - {"--output"}):
-        changed = difference(before, call(*SHARED[option].words))
-        if option in ("--scale", "--size"):  # part of the name
+    own = {"--output", "--settle", "--once", "--verbose", "--threads", "--preset-file", "--on-done"}
+    own |= {"--only-below", "--between", "--background", "--name"}
+    assert OPTIONS["watch"] >= own
+    for flag, words, changes in list_rows("watch", own):
+        changed = difference(before, call(*words))
+        if flag in ("--scale", "--size"):  # part of the name
             assert changed.pop("run.target") != before["run.target"]
-            assert changed.pop("run.scale", None) == changed.get(f"{MODEL_CALL}.scale")
-            assert changed.pop("run.keeps_private", True) == (option != "--output")
-            changed.pop(f"{MODEL_CALL}.scale") if option == "--size" and f"{MODEL_CALL}.scale" in changed else None
-        assert changed == SHARED[option].changes, option
+            assert changed.pop("run.scale", None) == changed.get("load.options.scale")
+            assert changed.pop("run.keeps_private", True)
+        if flag == "--size":
+            changed.pop("load.options.scale", None)
+        assert changed == changes, words
     assert call("--output", "ELSE")["run.target"] == Path("ELSE/in_x2.mkv")
     assert difference(before, call("--settle", "3")) == {"files.settle_s": 3.0}
     assert difference(before, call("--once")) == {"files.once": True}
-
-
-def test_every_option_of_still_reaches_the_library(monkeypatch):
-    def call(*words):
-        calls = {}
-        make = recorder(calls, "still", ("source", "target"), ends=True)
-        monkeypatch.setattr("osediff_video.workflow.preview.still.still", make)
-        invoke("still", "in.mkv", "--at", "2", "-o", "out.png", *words)
-        return calls
-
-    before = call()
-    assert before["still.source"] == Path("in.mkv") and before["still.at_s"] == 2 and before["still.model"] is None
-    rows = {
-        "--at": Row(["--at", "1:03"], {"still.at_s": 63}),
-        "--crop": Row(["--crop", "30x20+1+2"], {"still.crop": "30x20+1+2"}),
-        "--aspect": Row(["--aspect", "4:3"], {"still.aspect": "4:3"}),
-        "--scale": Row(["--scale", "2"], {"still.scale": 2.0}),
-        "--output": Row(["--output", "b.png"], {"still.target": Path("b.png")}),
-        "--overwrite": Row(["--overwrite"], {"still.overwrite": True}),
-        "--model": Row(["--model", "lite"], {"still.model": "lite"}),
-    }
-    assert OPTIONS["still"] == set(rows)
-    for option, row in rows.items():
-        assert difference(before, call(*row.words)) == row.changes, option
 
 
 @pytest.mark.usefixtures("here")
@@ -384,28 +289,18 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
         return {key: value for key, value in calls.items() if not isinstance(value, np.ndarray)}
 
     before = call()
-    own = {
-        "--verbose",
-        "--output",
-        "--overwrite",
-        "--json",
-        "--size",
-        "--uncertainty",
-        "--draws",
-        "--seed",
-        "--preset-file",
-    }
-    own |= {"--record", "--as-published", "--on-done", "--format"}  # in test_as_published, test_watch and test_cli
-    own |= OF_CORES | {"--dry-run", "--strict"}  # the last in tests/osediff_video/metadata
+    own = {"--output", "--overwrite", "--json", "--size", "--uncertainty", "--draws", "--seed", "--record"}
+    own |= {"--verbose", "--dry-run", "--threads", "--preset-file", "--on-done", "--format"}  # see TESTED_ELSEWHERE
+    own |= {"--as-published", "--strict"}  # in test_as_published.py and tests/osediff_video/metadata
     own |= {"--rotate", "--crop"}  # in test_rotate.py
-    assert OPTIONS["image"] - set(SHARED) - own == set()
-    for option in sorted(OPTIONS["image"] - own):
-        row = SHARED[option]
-        changed = difference(before, call(*row.words))
-        if option == "--scale":
-            assert changed.pop("size") == (48, 72) and changed.pop("write.target") == Path("in_x3.png")
+    for flag, words, changes in list_rows("image", own):
+        changed = difference(before, call(*words))
+        if flag == "--scale":
+            scale = changes["load.options.scale"]
+            assert changed.pop("size") == (16 * scale, 24 * scale)
+            assert changed.pop("write.target") == Path(f"in_x{scale}.png")
             del changed["said"], changed["write.image.record.text"]
-        assert changed == row.changes, option
+        assert changed == changes, words
     assert call("--output", "a.tif")["write.target"] == Path("a.tif")
     assert call("--overwrite")["write.overwrite"] is True and before["write.overwrite"] is False
     assert json.loads(call("--json")["said"])["target"] == "in_x2.png"
@@ -417,7 +312,7 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
 
 
 def test_no_command_is_left_out():
-    here = {"upscale", "preview", "probe", "plan", "assemble", "compare", "watch", "still", "image"}
-    tools = {"train", "finetune", "eval", "presets show"}
+    here = {"upscale", "preview", "probe", "plan", "compare", "watch", "image"}
+    tools = {"assemble", "still", "train", "finetune", "eval", "presets show"}
     tools |= {f"models {word}" for word in ("remove", "pull", "import", "mix", "export", "verify")}
     assert {command for command, options in OPTIONS.items() if options} == here | tools | {"gui", "bench", "restore"}

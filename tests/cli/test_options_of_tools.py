@@ -1,6 +1,7 @@
-"""Every option of `models`, `train`, `finetune` and `eval` reaches the library."""
+"""Every option of `assemble`, `still`, `models`, `train`, `finetune` and `eval` reaches the library."""
 
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 from click.testing import CliRunner
@@ -9,7 +10,99 @@ from cli.eval import tell
 from cli.main import cli
 from image_core.errors import OseDiffError
 from osediff_video.metrics.table import Table
-from tests.support.recorded_calls import OPTIONS, Row, difference, invoke, recorder
+from tests.support.recorded_calls import OPTIONS, difference, invoke, recorder
+
+
+class Command(NamedTuple):
+    """Hold a command's arguments, the function that it calls, and the names of that function's positional arguments.
+
+    rows: words to add, with the argument that they change and its value.
+    usual: what the function gets without those words. unpassed: options that the function does not get.
+    """
+
+    words: str
+    function: str
+    names: str
+    rows: dict
+    usual: dict | None = None
+    unpassed: tuple = ()
+
+
+INGREDIENTS = ("base", "weights", "vae", "tokenizer", "tagger", "dape", "tiny-decoder")
+OF_BUNDLES = {
+    "--output here": ("target", Path("here")),
+    "--merge": ("merge", True),
+    "--prompt a --prompt b": ("prompts", ("a", "b")),
+}
+COMMANDS = {
+    "assemble": Command(
+        "out.mkv",
+        "osediff_video.workflow.cluster.assemble.assemble_job",
+        "target",
+        {"--source a.mkv": ("source", Path("a.mkv")), "--overwrite": ("overwrite", True)},
+        usual={"target": Path("out.mkv"), "source": None, "overwrite": False},
+        unpassed=("--allow-damaged", "--json", "--verbose"),
+    ),
+    "still": Command(
+        "in.mkv --at 2 -o out.png",
+        "osediff_video.workflow.preview.still.still",
+        "source target",
+        {
+            "--at 1:03": ("at_s", 63),
+            "--crop 30x20+1+2": ("crop", "30x20+1+2"),
+            "--aspect 4:3": ("aspect", "4:3"),
+            "--scale 2": ("scale", 2.0),
+            "--output b.png": ("target", Path("b.png")),
+            "--overwrite": ("overwrite", True),
+            "--model lite": ("model", "lite"),
+        },
+        usual={"source": Path("in.mkv"), "at_s": 2, "model": None},
+    ),
+    "models pull": Command(
+        "sd21",
+        "image_core.models.download.pull.pull",
+        "name target",
+        OF_BUNDLES | {"--tagger": ("tagger", True), "--offline": ("offline", True)},
+    ),
+    "models import": Command(
+        "--base b --weights w",
+        "image_core.models.importers.osediff.make_bundle",
+        "parts target",
+        OF_BUNDLES
+        | {"--half": ("half", True)}
+        | {f"--{part} X": (f"parts.{part.replace('-', '_')}", Path("X")) for part in INGREDIENTS},
+    ),
+    "models mix": Command(
+        "lite lite --output o",
+        "image_core.models.mixing.mix_models",
+        "first second share target card",
+        {
+            "--share 0.25": ("share", 0.25),
+            "--card card.json": ("card", {"limits": "none"}),
+            "--output here": ("target", Path("here")),
+        },
+    ),
+}
+
+
+@pytest.mark.parametrize("name", COMMANDS)
+@pytest.mark.usefixtures("here")
+def test_every_option_reaches_the_library(name, monkeypatch):
+    command = COMMANDS[name]
+    assert OPTIONS[name] == {words.split()[0] for words in command.rows} | set(command.unpassed)
+    monkeypatch.setattr("image_core.models.importers.detect.identify_file", lambda _: ("sd21", "weights"))
+    monkeypatch.setattr("image_core.models.importers.detect.is_published", lambda *_: True)
+
+    def call(words=""):
+        calls = {}
+        monkeypatch.setattr(command.function, recorder(calls, "call", command.names.split(), ends=True))
+        invoke(*f"{name} {command.words} {words}".split())
+        return {key.removeprefix("call."): value for key, value in calls.items()}
+
+    before = call()
+    assert before.items() >= (command.usual or {}).items()
+    for words, (argument, value) in command.rows.items():
+        assert difference(before, call(words)) == {argument: value}, words
 
 
 def test_an_exported_model_goes_where_it_is_asked_for(monkeypatch, tmp_path):
@@ -17,71 +110,6 @@ def test_an_exported_model_goes_where_it_is_asked_for(monkeypatch, tmp_path):
     monkeypatch.setattr("image_core.models.onnx_file.export", recorder(calls, "export", ("bundle", "output")))
     invoke("models", "export", "lite", "--output", tmp_path / "a.onnx", code=0)
     assert calls["export.output"] == tmp_path / "a.onnx"
-
-
-INGREDIENTS = ("base", "weights", "vae", "tokenizer", "tagger", "dape", "tiny-decoder")
-
-
-MODELS = {
-    "models pull": (
-        ["models", "pull", "sd21"],
-        {
-            "--tagger": Row(["--tagger"], {"call.tagger": True}),
-            "--offline": Row(["--offline"], {"call.offline": True}),
-            "--output": Row(["--output", "here"], {"call.target": Path("here")}),
-            "--merge": Row(["--merge"], {"call.merge": True}),
-            "--prompt": Row(["--prompt", "a", "--prompt", "b"], {"call.prompts": ("a", "b")}),
-        },
-    ),
-    "models import": (
-        ["models", "import", "--base", "b", "--weights", "w"],
-        {
-            f"--{part}": Row([f"--{part}", "X"], {f"call.parts.{part.replace('-', '_')}": Path("X")})
-            for part in INGREDIENTS
-        }
-        | {
-            "--half": Row(["--half"], {"call.half": True}),
-            "--output": Row(["--output", "here"], {"call.target": Path("here")}),
-            "--merge": Row(["--merge"], {"call.merge": True}),
-            "--prompt": Row(["--prompt", "a"], {"call.prompts": ("a",)}),
-        },
-    ),
-    "models mix": (
-        ["models", "mix", "lite", "lite", "--output", "o"],
-        {
-            "--share": Row(["--share", "0.25"], {"call.share": 0.25}),
-            "--card": Row(["--card", "card.json"], {"call.card": {"limits": "none"}}),
-            "--output": Row(["--output", "here"], {"call.target": Path("here")}),
-        },
-    ),
-}
-
-
-CALLED = {
-    "models pull": ("image_core.models.download.pull.pull", ("name", "target")),
-    "models import": ("image_core.models.importers.osediff.make_bundle", ("parts", "target")),
-    "models mix": ("image_core.models.mixing.mix_models", ("first", "second", "share", "target", "card")),
-}
-
-
-@pytest.mark.parametrize("command", MODELS)
-@pytest.mark.usefixtures("here")
-def test_every_option_of_models_reaches_the_library(command, monkeypatch):
-    words, rows = MODELS[command]
-    assert OPTIONS[command] == set(rows)
-    monkeypatch.setattr("image_core.models.importers.detect.identify_file", lambda _: ("sd21", "weights"))
-    monkeypatch.setattr("image_core.models.importers.detect.is_published", lambda *_: True)
-
-    def call(*more):
-        calls = {}
-        place, names = CALLED[command]
-        monkeypatch.setattr(place, recorder(calls, "call", names, ends=True))
-        invoke(*words, *more)
-        return calls
-
-    before = call()
-    for option, row in rows.items():
-        assert difference(before, call(*row.words)) == row.changes, option
 
 
 @pytest.mark.usefixtures("here")
@@ -144,19 +172,8 @@ def test_every_option_of_finetune_reaches_the_library(monkeypatch):
 
 def test_no_option_of_eval_is_left_out():
     """tests/osediff_video/metrics/test_evaluation.py and test_metrics.py check what each one does to the scores."""
-    tested = {
-        "--json",
-        "--csv",
-        "--overwrite",
-        "--paper",
-        "--also",
-        "--lpips",
-        "--niqe",
-        "--flow",
-        "--text",
-        "--metrics",
-    }
-    assert OPTIONS["eval"] == tested
+    scores = {"--paper", "--also", "--lpips", "--niqe", "--flow", "--text", "--metrics"}
+    assert OPTIONS["eval"] == scores | {"--json", "--csv", "--overwrite"}
 
 
 def test_one_reason_is_told_once(capsys):

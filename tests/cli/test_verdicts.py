@@ -1,5 +1,6 @@
 """Every front end gives the same verdict on a model and its options, before any weights are loaded."""
 
+import re
 import shutil
 import tempfile
 from dataclasses import replace
@@ -25,7 +26,7 @@ from image_core.device.memory import Planner
 from image_core.kinds import KINDS
 from image_core.models.catalogue import resolve_tier
 from image_core.upscalers.interface import Prediction, Upscaler
-from osediff_video import CheckpointError, OseDiffError, Runner, Task, UpscaleOptions, VideoOptions, option_specs
+from osediff_video import CheckpointError, OseDiffError, Runner, Task, UpscaleOptions, VideoOptions
 from osediff_video.images.png import with_chunks
 from osediff_video.options.control_wording import name_controls
 from osediff_video.options.model_labels import label_model
@@ -33,41 +34,10 @@ from osediff_video.planning.resolve import resolve_job
 from tests.osediff_video.media.test_rotation_tag import write_rotated
 from tests.support.every_kind import KIND_NAMES, models  # noqa: F401
 from tests.support.media_files import write_video
+from tests.support.option_trials import SPECS, TRIALS, list_words
 
-SPECS = {spec.name: spec for spec in option_specs()}
-SETTINGS = [
-    {"prompt": "a cat"},
-    {"guidance": 2.0},
-    {"guidance": 2.0, "negative_prompt": "blurry"},
-    {"strength": 1.5},
-    {"strength": 0.5},
-    {"adaptive": True},
-    {"lora_scale": 0.5},
-    {"keep_tones": True},
-    {"color_fix": "wavelet"},
-    {"batch": 1},
-    {"tile_px": 256},
-    {"compile": True},
-    {"fast": True},
-    {"tiny_decoder": "own"},
-    {"prompt_mode": "tags"},
-    {"prompt_mode": "none"},
-    {"denoise": 0.3},
-    {"deblur": 0.3},
-    {"dehalo": 0.3},
-    {"deblock": 0.3},
-    {"prefilter": "lite-x2"},
-    {"keep_grid": True},
-    {"fidelity": 0.5},
-    {"faces": "auto"},
-    {"temporal": "latent"},
-    {"temporal_strength": 0.5},
-    {"uncertainty": "maps"},
-    {"realtime": True},
-    {"fuse": True},
-    {"reuse": False},
-    {"detail_every": 2},
-]
+JUDGED = [trial for trial in TRIALS if trial.kinds]
+CASES = [pytest.param(kind, one.settings, id=f"{one.id}-{kind}") for one in JUDGED for kind in one.kinds.split()]
 
 
 class Accepted(BaseException):
@@ -115,7 +85,7 @@ def judge(call):
 
 
 def run_command(line, model, settings, report):
-    words = [word for name, value in settings.items() for word in SPECS[name].words(value)]
+    words = list_words(settings)
     if "fast" in settings:  # which has no flag
         Path("fast.toml").write_text("[image]\nfast = true\n")
         words = ["--preset-file", "fast.toml"]
@@ -206,19 +176,29 @@ def install(model):
     return link.name
 
 
-def test_every_option_with_needs_is_tried():
-    assert {name for settings in SETTINGS for name in settings} >= {name for name in SPECS if SPECS[name].needs}
-
-
-def test_every_kind_is_tried():
-    assert set(KIND_NAMES) >= set(KINDS)
+def test_every_kind_and_every_option_with_needs_is_tried():
+    assert {trial.name for trial in JUDGED} >= {name for name in SPECS if SPECS[name].needs}
+    assert {kind for trial in JUDGED for kind in trial.kinds.split()} == set(KIND_NAMES) >= set(KINDS)
 
 
 @pytest.mark.integration
 @pytest.mark.usefixtures("job")
-@pytest.mark.sample(36)
-@pytest.mark.parametrize("kind", KIND_NAMES)
-@pytest.mark.parametrize("settings", SETTINGS, ids=str)
+def test_every_verdict_is_tried(models):  # noqa: F811
+    def describe_verdict(kind, trial):
+        resolved = resolve_job(models[kind], *build_options(trial.settings))
+        sentences = [*map(str, resolved.refusals), *resolved.notes]
+        name = rf"(?<![\w-]){re.escape(resolved.capabilities.name)} "
+        openings = [re.split("[(;]|, which", sentence)[0] for sentence in sentences]
+        return tuple(re.sub(name, "", opening) for opening in openings)
+
+    for trial in JUDGED:
+        tried = {describe_verdict(kind, trial) for kind in trial.kinds.split()}
+        assert {describe_verdict(kind, trial) for kind in KIND_NAMES} == tried, trial.id
+
+
+@pytest.mark.integration
+@pytest.mark.usefixtures("job")
+@pytest.mark.parametrize(("kind", "settings"), CASES)
 def test_all_front_ends_agree(models, kind, settings):  # noqa: F811
     verdicts = collect_verdicts(models[kind], settings)
     expected = dict.fromkeys(verdicts, verdicts["probe"])
@@ -270,6 +250,7 @@ def test_verdicts(model, settings, refusal, note):
         ("sd21", {}, "models pull sd21"),
         ("lite", {"prefilter": "deh264"}, "models pull deh264"),
     ],
+    ids=["shots", "cuts", "flow", "best", "sd21", "deh264"],
 )
 @pytest.mark.sample(3)
 def test_bad_input_gets_one_verdict(job, model, settings, refusal):
@@ -304,6 +285,7 @@ def write_rotated_source(folder):
         (write_hdr_sources, {"shots": "shots.toml"}, "--restore-color is for SDR"),
         (write_rotated_source, {"faces": "auto", "keep_rotation": True}, "--faces needs upright frames"),
     ],
+    ids=["hdr-faces", "hdr-color", "hdr-shots", "rotated-faces"],
 )
 def test_what_a_source_rules_out_gets_one_verdict(job, monkeypatch, write, settings, refusal):
     monkeypatch.setattr("image_core.models.download.faces.find_file", Path)

@@ -1,6 +1,6 @@
 """Run commands with recorders in the place of the library."""
 
-from dataclasses import dataclass, fields, is_dataclass
+from dataclasses import fields, is_dataclass
 
 import click
 from click.testing import CliRunner
@@ -53,14 +53,6 @@ def recorder(calls, label, names, ends=False, result=None):
         return result
 
     return function
-
-
-@dataclass(frozen=True)
-class Row:
-    """Words to add, and what they change: {dotted name: value}."""
-
-    words: list
-    changes: dict
 
 
 def invoke(*words, code=None):
