@@ -1,70 +1,108 @@
-"""A job that was stopped ends as one that was not, whatever settings meet: every pair of values stands in some row."""
+"""A job that was stopped ends as one that was not, whatever its stages and settings."""
 
+from collections.abc import Callable
 from fractions import Fraction
+from functools import partial
+from typing import NamedTuple
 
 import numpy as np
 import pytest
 
-from osediff_video.options.encoding import Encoding
-from osediff_video.options.video import VideoOptions
+from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler
+from tests.osediff_video.stages.test_reuse import SCENES, source_of
 from tests.support.jobs import upscale_video
-from tests.support.media_files import read, write_video
+from tests.support.media_files import read
+from tests.support.tiny_compact import pan, write_clip, write_model
 from tests.support.tiny_lite import random_generator, upscaler
 
 pytestmark = pytest.mark.integration
 
-COUNT, SIZE, STEP, RATE = 34, (24, 32), 2048, Fraction(25, 4)
-"""Segments of 25 frames."""
-SETTINGS = {
-    "temporal": ("pixel", "latent", "off"),
-    "color_fix": ("adain", "wavelet", "none"),
-    "repeats": (True, False),
-    "batch": (1, 4),
-    "cuts": ("auto", "off"),
-    "codec": ("ffv1", "x264"),
-    "stop_at": (27, 32),
+SEGMENT_FRAMES = 24
+ENCODINGS = {"ffv1": Encoding("ffv1"), "x264": Encoding("x264", crf=0, pix_fmt="yuv444p")}
+"""Both are lossless: a lossy encoder gives other bits for small frames each time."""
+
+
+def write_noise(path, repeats=False):
+    """Write noise that moves, with a cut, and with each picture twice if asked."""
+    texture = np.random.default_rng(0).integers(0, 256, (64, 300, 3), dtype=np.uint8)
+    images = [texture[8:32, n : n + 32] if n < 30 else 255 - texture[30:54, n : n + 32] for n in range(34)]
+    if repeats:
+        images[11:] = [images[(n - 1) // 2 * 2 + 1] for n in range(11, 34)]  # one pair spans the segments
+    return write_clip(path, images, "bgr0")
+
+
+def write_long_still(path):
+    """Write a still that lasts longer than what is remembered, and in which the last segment begins."""
+    images = [np.random.default_rng(n // 3).integers(0, 255, (24, 32, 3), np.uint8) for n in range(87)]
+    images[39:79] = [images[39]] * 40
+    return write_clip(path, images, "bgr0")
+
+
+SOURCES = {
+    "noise": write_noise,
+    "repeats": partial(write_noise, repeats=True),
+    "still": write_long_still,
+    "pan": lambda path: write_clip(path, pan(30, 16, 24)),
+    "threes": lambda path: source_of(SCENES["threes"][0], path.with_suffix(".mp4"), 32, rate=5),
+    "pointer": lambda path: source_of(SCENES["pointer"][0], path.with_suffix(".mp4"), 32, rate=5),
 }
-ROWS = [
-    ("pixel", "adain", True, 4, "auto", "ffv1", 27),
-    ("pixel", "wavelet", False, 1, "off", "x264", 32),
-    ("pixel", "none", True, 1, "auto", "x264", 32),
-    ("latent", "adain", False, 1, "off", "ffv1", 32),
-    ("latent", "wavelet", True, 4, "auto", "x264", 27),
-    ("latent", "none", False, 4, "auto", "ffv1", 27),
-    ("off", "adain", True, 4, "off", "x264", 32),
-    ("off", "wavelet", False, 1, "auto", "ffv1", 27),
-    ("off", "none", True, 1, "off", "ffv1", 27),
-]
 
 
-def frames(repeats):
-    """Noise that moves, with a cut, and stills if asked."""
-    draw = np.random.default_rng(0)
-    texture = draw.integers(0, 256, (64, 300, 3), dtype=np.uint8)
-    images = [texture[8:32, n : n + 32] if n < 30 else 255 - texture[30:54, n : n + 32] for n in range(COUNT)]
-    return [images[n // 2 * 2] if repeats and n > 10 else image for n, image in enumerate(images)]
+def one_step(color_fix, batch):
+    return lambda _: upscaler(random_generator(), scale=1, color_fix=color_fix, batch=batch)
 
 
-@pytest.mark.parametrize("row", ROWS, ids=lambda row: "-".join(map(str, row)))
+def load_restoration(_):
+    return load_upscaler("lite-x2", UpscaleOptions(2, denoise=0, deblur=0, dehalo=0, deblock=0), device="cpu")
+
+
+class Job(NamedTuple):
+    """Hold a job. make_model: takes a folder. stop_at: the frame at which it is interrupted."""
+
+    source: str
+    make_model: Callable
+    video: dict
+    stop_at: int = 27
+    codec: str = "ffv1"
+
+
+JOBS = {
+    "pixel-adain": Job("repeats", one_step("adain", 4), {"temporal": "pixel"}),
+    "pixel-wavelet": Job("noise", one_step("wavelet", 1), {"temporal": "pixel", "cuts": "off"}, 32, "x264"),
+    "pixel-none": Job("repeats", one_step("none", 1), {"temporal": "pixel"}, 32, "x264"),
+    "latent-adain": Job("noise", one_step("adain", 1), {"temporal": "latent", "cuts": "off"}, 32),
+    "latent-wavelet": Job("repeats", one_step("wavelet", 4), {"temporal": "latent"}, 27, "x264"),
+    "latent-none": Job("noise", one_step("none", 4), {"temporal": "latent"}),
+    "off-adain": Job("repeats", one_step("adain", 4), {"temporal": "off", "cuts": "off"}, 32, "x264"),
+    "off-wavelet": Job("noise", one_step("wavelet", 1), {"temporal": "off"}),
+    "off-none": Job("repeats", one_step("none", 1), {"temporal": "off", "cuts": "off"}),
+    "still-pixel": Job("still", one_step("adain", 4), {"temporal": "pixel"}, 82),
+    "still-off": Job("still", one_step("adain", 1), {"temporal": "off"}, 82),
+    "recurrent": Job("pan", write_model, {"end_s": Fraction(9)}, 26),
+    "reused-frames": Job("threes", load_restoration, {"deinterlace": "off"}),
+    "reused-regions": Job("pointer", load_restoration, {"deinterlace": "off"}),
+}
+"""The first nine rows combine the temporal modes and colour fixes with the other settings."""
+
+
+@pytest.mark.parametrize("name", JOBS)
 @pytest.mark.sample(2)
-def test_stopped_and_resumed_is_as_if_never_stopped(row, tmp_path):
-    chosen = dict(zip(SETTINGS, row, strict=True))
-    source = write_video(tmp_path / "in.mkv", [STEP * n for n in range(COUNT)], images=frames(chosen["repeats"]),
-                         codec="ffv1", pix_fmt="bgr0", tags=None, size=SIZE, rate=RATE)  # fmt: skip
-    model = upscaler(random_generator(), scale=1, color_fix=chosen["color_fix"], batch=chosen["batch"])
-    options = VideoOptions(temporal=chosen["temporal"], cuts=chosen["cuts"])
-    # small images with losses are other bits each time; without loss the encoder decides nothing
-    encoding = Encoding("ffv1") if chosen["codec"] == "ffv1" else Encoding("x264", crf=0, pix_fmt="yuv444p")
+def test_stopped_and_resumed_is_as_if_never_stopped(name, tmp_path):
+    job = JOBS[name]
+    source = SOURCES[job.source](tmp_path / "in.mkv")
+    settings = (job.make_model(tmp_path), ENCODINGS[job.codec], VideoOptions(**job.video))
 
-    def stop(state):
-        if state.frames >= chosen["stop_at"]:
+    def stop(progress):
+        if progress.frames >= job.stop_at:
             raise KeyboardInterrupt
 
-    whole, target = tmp_path / "whole.mkv", tmp_path / "stopped.mkv"
-    upscale_video(source, whole, model, encoding, options)
+    whole = upscale_video(source, tmp_path / "whole.mkv", *settings)
     with pytest.raises(KeyboardInterrupt):
-        upscale_video(source, target, model, encoding, options, progress=stop)
-    result = upscale_video(source, target, model, encoding, options)
-    assert result.resumed and result.verification.ok
-    for number, (one, other) in enumerate(zip(read(target), read(whole), strict=True)):
+        upscale_video(source, tmp_path / "stopped.mkv", *settings, progress=stop)
+    counts = []
+    result = upscale_video(source, tmp_path / "stopped.mkv", *settings, progress=lambda now: counts.append(now.frames))
+    assert counts[0] >= result.resumed
+    assert result.resumed == job.stop_at // SEGMENT_FRAMES * SEGMENT_FRAMES
+    assert result.verification.ok
+    for number, (one, other) in enumerate(zip(read(result.target), read(whole.target), strict=True)):
         assert one.pts == other.pts and np.array_equal(one.image, other.image), number

@@ -7,7 +7,6 @@ import shutil
 from fractions import Fraction
 
 import av
-import numpy as np
 import pytest
 import torch
 from PIL import Image
@@ -26,7 +25,6 @@ from tests.support.file_status import read_status
 from tests.support.jobs import upscale_video
 from tests.support.media_files import FAST, copy, packets, read, sample_image, write_video
 from tests.support.plain_resize import PlainResize
-from tests.support.tiny_lite import random_generator, upscaler
 
 pytestmark = pytest.mark.integration
 
@@ -291,30 +289,6 @@ def test_a_resumed_job_computes_as_the_first_run_did(video, tmp_path, monkeypatc
     write_sealed(path, values)
     with pytest.raises(OutputError, match="device was cuda, is cpu"):
         copy(video, tmp_path / "other.mkv", LOSSLESS)
-
-
-@pytest.mark.parametrize("temporal", ["pixel", pytest.param("off", marks=pytest.mark.slow)])
-@pytest.mark.parametrize("batch", [pytest.param(1, marks=pytest.mark.slow), 4])
-def test_resuming_is_bit_equal_under_adain_with_repeated_frames(tmp_path, temporal, batch):
-    drawn = [np.random.default_rng(n // 3).integers(0, 255, (24, 32, 3), np.uint8) for n in range(90)]
-    drawn[42:82] = [drawn[42]] * 40  # a still that lasts longer than what is remembered
-    source = write_video(
-        tmp_path / "in.mkv", LONG[:90], images=drawn, codec="ffv1", pix_fmt="bgr0", tags=None, size=(24, 32), rate=RATE
-    )
-    model = upscaler(random_generator(), scale=1, color_fix="adain", batch=batch)
-    options = VideoOptions(temporal=temporal)
-    upscale_video(source, tmp_path / "whole.mkv", model, LOSSLESS, options)
-    target = tmp_path / "out.mkv"
-
-    def progress(state):
-        if state.frames >= 85:  # the last segment begins within the still
-            raise KeyboardInterrupt
-
-    with pytest.raises(KeyboardInterrupt):
-        upscale_video(source, target, model, LOSSLESS, options, progress=progress)
-    assert upscale_video(source, target, model, LOSSLESS, options).resumed == 75
-    for number, (one, other) in enumerate(zip(read(target), read(tmp_path / "whole.mkv"), strict=True)):
-        assert np.array_equal(one.image, other.image), number
 
 
 def test_the_same_call_again_finds_its_result_finished(tmp_path):

@@ -2,7 +2,6 @@
 
 import subprocess
 import sys
-from fractions import Fraction
 
 import av
 import numpy as np
@@ -171,21 +170,6 @@ def test_colour_fixes_undo_a_shift(tmp_path, option):
         for frame in (plain, fixed)
     )
     assert after < before / 3 and before > 0.5
-
-
-def test_an_interrupted_job_gives_the_file_of_one_run(tmp_path, tiny):
-    clip = write_clip(tmp_path / "in.mkv", pan(30, 16, 24))
-    options = {"model": tiny, "encoding": LOSSLESS, "video": VideoOptions(end_s=Fraction(9))}
-
-    def interrupt(progress):
-        if progress.frames == 26:
-            raise KeyboardInterrupt
-
-    with pytest.raises(KeyboardInterrupt):
-        upscale(clip, tmp_path / "a.mkv", progress=interrupt, **options)
-    resumed, whole = (upscale(clip, tmp_path / name, **options) for name in ("a.mkv", "b.mkv"))
-    assert resumed.resumed == 24 and resumed.verification.ok
-    assert all(np.array_equal(a.image, b.image) for a, b in zip(read(resumed.target), read(whole.target), strict=True))
 
 
 @pytest.mark.parametrize("seed", range(12))

@@ -13,7 +13,6 @@ from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler,
 from osediff_video.flow.duplicates import BLOCK, choose_active_regions
 from osediff_video.stages.recurrent.regions import double_regions
 from tests.osediff_video.flow.test_coarse_flow import moved, texture
-from tests.osediff_video.job.test_job import StopAt
 from tests.support.media_files import write_video
 
 pytestmark = pytest.mark.integration
@@ -65,9 +64,9 @@ def source_of(scene, path, count=FRAMES, rate=25):
     return write_video(path, ticks, images=images, size=SIZE, options=options, rate=Fraction(rate))
 
 
-def luma_of(source, model, name="out.mkv", reuse=True, **more):
+def luma_of(source, model, name="out.mkv", reuse=True):
     video = VideoOptions(reuse=reuse, deinterlace="off")
-    result = upscale(source, source.with_name(name), model=model, video=video, encoding=Encoding("ffv1"), **more)
+    result = upscale(source, source.with_name(name), model=model, video=video, encoding=Encoding("ffv1"))
     with av.open(str(result.target)) as container:
         return np.stack(
             [frame.to_ndarray(format="yuv420p")[: 2 * SIZE[0]] for frame in container.decode(video=0)]
@@ -94,22 +93,6 @@ def test_less_is_computed_and_every_frame_is_as_without_reuse(tmp_path, monkeypa
 def test_a_slow_pan_goes_on_while_a_drawing_is_held(tmp_path, model):
     frames = luma_of(source_of(pan_behind_a_figure_on_twos, tmp_path / "in.mp4"), model)
     assert np.abs(np.diff(frames[:, :60], axis=0)).mean((1, 2)).min() > 0.2
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name", ["threes", "pointer"])
-def test_a_resumed_job_has_the_same_bits(tmp_path, model, name):
-    source = source_of(SCENES[name][0], tmp_path / "in.mp4", 40, rate=5)  # segments of 24 frames
-
-    def stop(progress):
-        if progress.frames >= 27:
-            raise StopAt
-
-    with pytest.raises(StopAt):
-        luma_of(source, model, progress=stop)
-    done = []
-    resumed = luma_of(source, model, progress=lambda progress: done.append(progress.frames))
-    assert done[0] >= 24 and np.array_equal(resumed, luma_of(source, model, "whole.mkv"))
 
 
 @pytest.mark.parametrize("seed", range(10))
