@@ -3,6 +3,7 @@
 import os
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path, PurePosixPath
 from typing import Any
 
@@ -98,6 +99,16 @@ def read_card(path: Path) -> dict[str, Any]:
 
 def read_bundle(path: Path) -> Bundle:
     """Read and check `bundle.json`; the weights are read later. Raises CheckpointError."""
+    return _read_embedded(path) if path.parent == EMBEDDED else _read_description(path)
+
+
+@cache
+def _read_embedded(path: Path) -> Bundle:
+    """Read one of the package's own bundles, which loading a model asks for a dozen times."""
+    return _read_description(path)
+
+
+def _read_description(path: Path) -> Bundle:
     file = path / "bundle.json"
     if not file.is_file():
         raise CheckpointError(f"{path}: not a bundle, it holds no bundle.json (see osediff-video models import)")

@@ -14,6 +14,7 @@ from image_core.networks.compact.doubler import Doubled, Floats, FrameInput, in_
 from image_core.networks.compact.shape import CompactShape
 from image_core.networks.compact.weights import CompactWeights
 from image_core.options.controls import Controls
+from image_core.storage.reuse import derive
 
 
 class FramePointers(Structure):
@@ -36,6 +37,9 @@ class KernelDoubler:
     @cached_property
     def layers(self) -> list[tuple[str, Floats, Floats]]:
         """Pack the weights on first use: a damaged video never runs the network for clean ones."""
+        return derive(self.weights.arrays, self.binding.layout, self.pack_layers)
+
+    def pack_layers(self) -> list[tuple[str, Floats, Floats]]:
         weights, layers = self.weights, []
         by_pixel = np.arange(4 * self.shape.width).reshape(-1, 4).T.ravel()  # `pixel_unshuffle` orders by channel
         for name in self.shape.weights:

@@ -7,10 +7,12 @@ kernel replaces the layers that it covers.
 from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property, partial
 from itertools import pairwise, product
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from image_core.bundle import Bundle
+from image_core.bundle.reuse import stamp_bundle
 from image_core.device.installation import require_torch
 from image_core.device.processor import default_threads
 from image_core.engines.compact_cpu import load_cpu_convolutions
@@ -20,18 +22,19 @@ from image_core.engines.runner import Span, StepRunner
 from image_core.images import Values, check_finite
 from image_core.kernel.array_layers import BEFORE_LAYER
 from image_core.kernel.binding import Binding
-from image_core.kernel.feedforward import Conv, Feedforward
 from image_core.kernel.generator import ArrayGenerator, stack_arrays
 from image_core.kernel.generator_shape import is_generator_covered
 from image_core.kernel.usable import load_binding
 from image_core.kinds import ONNX
-from image_core.networks.community.catalogue import WEAK_DENOISE
-from image_core.networks.community.compact_weights import find_main_file, read_compact
 from image_core.networks.compact.doubler import Doubler
 from image_core.networks.compact.weights import CompactWeights
 from image_core.options.controls import Controls
 from image_core.options.upscale import UpscaleOptions, diffusion_settings
 from image_core.storage.arrays import read_float_arrays
+from image_core.storage.reuse import SharedArrays, reuse
+
+if TYPE_CHECKING:
+    from image_core.kernel.feedforward import Conv, Feedforward
 
 
 class KernelEngine(Engine):
@@ -98,13 +101,12 @@ class KernelEngine(Engine):
         return wrap_generator(generator, self.spec.device)
 
     def load_image_network(self, denoise: float) -> ImageNetwork:
+        from image_core.networks.community.compact_weights import load_compact
+
         bundle, int16 = self.spec.bundle, self.spec.int16
-        compact = read_compact(find_main_file(bundle))
-        if compact and denoise != 1:
-            weak = read_compact(bundle.file(f"{WEAK_DENOISE}.safetensors"))
-            compact = compact.mix_with(weak, denoise) if weak else None
-        if compact and self.binding:
-            return self.wrap_feedforward(compact.build(self.binding, int16), compact.list_convs())
+        if self.binding and (compact := load_compact(bundle, denoise, self.binding, int16)):
+            packed, convs = compact
+            return self.wrap_feedforward(packed.with_threads(self.threads), convs)
         other = self.fall_back()
         from image_core.engines.kernel_conversion import convert_layers, convert_whole
         from image_core.engines.onnxruntime import OnnxEngine
@@ -125,7 +127,7 @@ class KernelEngine(Engine):
         self.spec.report(f"{bundle.config.name} is not supported by the kernel backend, so torch is used")
         return other.load_image_network(denoise)
 
-    def wrap_feedforward(self, network: Feedforward, convs: Sequence[Conv]) -> ImageNetwork:  # noqa: ARG002
+    def wrap_feedforward(self, network: "Feedforward", convs: "Sequence[Conv]") -> ImageNetwork:  # noqa: ARG002
         """Return a Compact or SPAN with its tiling. convs: its weights, for an engine that moves it elsewhere."""
         self.version = network.binding.version
         run = partial(run_in_tiles, network, network.scale)
@@ -175,9 +177,15 @@ def read_lite_weights(bundle: Bundle) -> tuple[dict[str, Values], dict[str, Valu
     """Read the autoencoder and the UNet of a bundle, if it has the layers of `lite` in widths that fit."""
     if bundle.kind.is_large or bundle.has_light_unet or any(name.startswith("lora.") for name in bundle.config.files):
         return None
-    autoencoder = read_float_arrays(bundle.path / "autoencoder.safetensors") or {}
-    unet = read_float_arrays(bundle.path / "unet.safetensors") or {}
+    autoencoder = read_shared(bundle, "autoencoder.safetensors")
+    unet = read_shared(bundle, "unet.safetensors")
     return (autoencoder, unet) if is_generator_covered(autoencoder, unet) else None
+
+
+def read_shared(bundle: Bundle, name: str) -> SharedArrays:
+    """Do as `read_float_arrays` for a file of a bundle, once in a process. It is empty where that gives None."""
+    key = stamp_bundle(bundle), name
+    return reuse(key, lambda: SharedArrays(read_float_arrays(bundle.path / name) or {}, key))
 
 
 def run_in_tiles(

@@ -1,9 +1,11 @@
 """Convolve and regroup arrays, (H, W, C) in float32, with the kernel. Needs no torch."""
 
+import copy
 import ctypes
 import math
 from collections.abc import Callable
 from contextvars import ContextVar
+from typing import Self
 
 import numpy as np
 
@@ -45,6 +47,12 @@ class ArrayConv:
         self.inputs, self.is_product = weight.shape[1], weight.shape[2] == 1
         self.weights = binding.pack_weights(weight, for_project=self.is_product) if binding else weight[:, :, 0, 0].T
         self.bias = np.pad(bias, outputs)
+
+    def with_binding(self, binding: Binding) -> Self:
+        """Return the same convolution on another binding of the same layout, such as one with other threads."""
+        other = copy.copy(self)
+        other.binding = binding
+        return other
 
     def __call__(self, image: Floats, silu: bool = False, into: Floats | None = None) -> Floats:
         """Return the convolution or its SiLU. into: an image that the result is added to, in place."""

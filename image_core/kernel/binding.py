@@ -69,6 +69,11 @@ class Binding:
         """Return what decides how it rounds."""
         return f"{VERSION}{' plain' * (self.kind == 'plain')}{' int16' * self.int16}"
 
+    @property
+    def layout(self) -> tuple[str, bool]:
+        """Return what decides the result of `pack_weights`."""
+        return self.kind, self.int16
+
     def with_int16(self, int16: bool = True) -> Self:
         """Return a binding that convolves in 16-bit integers, or else in float32."""
         other = copy.copy(self)
@@ -131,10 +136,9 @@ class Binding:
     def pack_weights(self, weights: Floats, for_project: bool = False) -> Floats:
         """Return the weights of a 1x1 or 3x3 convolution as the kernel reads them. `project` has no int16."""
         packed = self.packed(weights)
-        values = packed.reshape(len(packed), -1)
-        values = values if len(packed) == 1 else ALL_TO_PRODUCTS @ values
         if self.int16 and not for_project:
-            values = fixed_point(values.reshape(-1, *packed.shape[2:]).astype(np.float32))
+            return pack_int16(packed)
+        values = to_products(packed.reshape(len(packed), -1))
         result = allocate_aligned(values.size).reshape(values.shape)
         result[:] = values
         return result
@@ -195,16 +199,36 @@ def run_in_threads(take: Callable[[], None], threads: int) -> None:
         other.result()
 
 
-def fixed_point(panels: Floats) -> Floats:
-    """Round panels of weights, (count, inputs, outputs), for fixed_point.h; the result only has the type of floats."""
-    count, inputs, outputs = panels.shape
-    sizes, most = np.abs(panels), (2**31 - 1) // LARGEST_INPUT - inputs  # rounding may add to it
-    for_largest, for_sum = sizes.max(1) / 32766, sizes.sum(1, np.float64) / most
-    least = np.maximum(for_largest, for_sum)
-    units = np.maximum(least, 1e-15).astype(np.float32)[:, None]
-    integers = np.rint(panels / units).astype(np.int16).reshape(count, -1, 2, CHANNELS // 2, outputs)
-    pairs = np.stack([integers[:, :, 0], integers[:, :, 1]], -1).view(np.int32).reshape(count, -1, outputs)
-    return np.concatenate([pairs, units.view(np.int32)], 1).view(np.float32)
+def to_products(weights: Floats) -> NDArray[np.floating]:
+    """Apply the Winograd transform to (..., 9, N), which gives (..., 64, N). Weights of a 1x1 convolution stay."""
+    return weights if weights.shape[-2] == 1 else ALL_TO_PRODUCTS @ weights
+
+
+def pack_int16(packed: Floats) -> Floats:
+    """Transform and round what `Binding.packed` returns, for fixed_point.h; the result only has the type of floats."""
+    taps, panels, inputs, outputs = packed.shape
+    shape = 1 if taps == 1 else len(ALL_TO_PRODUCTS), panels, inputs // 2 + 1, outputs
+    result = allocate_aligned(math.prod(shape)).reshape(shape)
+    for number in range(panels):  # one panel stays in the CPU's cache through all passes
+        pairs, units = fixed_point(to_products(packed[:, number].swapaxes(0, 1)))
+        result.view(np.int32)[:, number, :-1] = pairs.swapaxes(0, 1)
+        result[:, number, -1] = units
+    return result
+
+
+def fixed_point(weights: NDArray[np.floating]) -> tuple[NDArray[np.int32], Floats]:
+    """Round weights, (inputs, ...). Return the 16-bit integers in pairs, (inputs / 2, ...), and their units."""
+    values = weights.astype(np.float32)
+    sizes = np.abs(values)
+    largest_sum = (2**31 - 1) // LARGEST_INPUT - len(values)  # rounding may add to it
+    least = np.maximum(sizes.max(0) / 32766, sizes.sum(0, np.float64) / largest_sum)
+    units = np.maximum(least, 1e-15).astype(np.float32)
+    values /= units
+    integers = np.rint(values, out=values).astype(np.int32)
+    low, high = integers.reshape(-1, 2, CHANNELS // 2, *units.shape).swapaxes(0, 1)
+    pairs = low & 0xFFFF
+    pairs |= high << 16
+    return pairs.reshape(-1, *units.shape), units
 
 
 def part_ends(count: int, threads: int) -> list[int]:

@@ -3,11 +3,12 @@
 Activations and SPAN's attention are part of the convolutions, so each layer is one pass over memory. Needs no torch.
 """
 
+import copy
 import ctypes
 import math
 import threading
-from collections.abc import Sequence
-from typing import NamedTuple
+from collections.abc import Callable, Sequence
+from typing import NamedTuple, Self
 
 import numpy as np
 
@@ -56,6 +57,13 @@ class Feedforward:
 
     def __call__(self, image: Floats) -> Floats:
         raise NotImplementedError
+
+    def with_threads(self, threads: Callable[[], int]) -> Self:
+        """Return the same network with other threads, and with buffers of its own."""
+        other = copy.copy(self)
+        other.binding = self.binding.with_threads(threads)
+        other.kept = threading.local()
+        return other
 
     def layer(self, conv: Conv, activation: int = LINEAR) -> Layer:
         outputs, inputs = ((0, -count % CHANNELS) for count in conv.weight.shape[:2])

@@ -5,11 +5,13 @@ from collections.abc import Callable, Mapping, Sequence
 
 import numpy as np
 
+from image_core.device.processor import default_threads
 from image_core.device.recycling import recycled
 from image_core.images import LATENT_PX
 from image_core.kernel.array_layers import ArrayConv, allocate_array, unshuffle_pixels
 from image_core.kernel.binding import RESULTS, Binding, Floats
 from image_core.step import OneStep
+from image_core.storage.reuse import derive
 
 STRIP_CELLS = 120
 """Rows that the decoder computes at once. So its features take little memory at any size."""
@@ -20,15 +22,23 @@ class Layers:
 
     def __init__(self, state: Mapping[str, Floats], binding: Binding) -> None:
         self.state, self.binding = state, binding
+        self.packer = binding.with_threads(default_threads)  # kept layers must not keep a model's workers alive
 
     def conv(self, name: str, side_in: int = 1, side_out: int = 1, factor: float = 1, stride: int = 1) -> ArrayConv:
-        return ArrayConv(self.binding, *self.reorder(name, side_in, side_out, factor), stride)
+        def pack() -> ArrayConv:
+            return ArrayConv(self.packer, *self.reorder(name, side_in, side_out, factor), stride)
+
+        return derive(self.state, (name, self.binding.layout), pack).with_binding(self.binding)
 
     def conv_rows(self, name: str, side_out: int) -> list[ArrayConv]:
         """Return a convolution for each row of the blocks."""
-        weights, biases = (np.split(one, side_out) for one in self.reorder(name, 1, side_out, 1))
         binding = self.binding.with_int16(False)  # `write_spaced` has none
-        return [ArrayConv(binding, *pair) for pair in zip(weights, biases, strict=True)]
+
+        def pack() -> list[ArrayConv]:
+            weights, biases = (np.split(one, side_out) for one in self.reorder(name, 1, side_out, 1))
+            return [ArrayConv(self.packer.with_int16(False), *pair) for pair in zip(weights, biases, strict=True)]
+
+        return [conv.with_binding(binding) for conv in derive(self.state, (name, binding.layout), pack)]
 
     def reorder(self, name: str, side_in: int, side_out: int, factor: float) -> tuple[Floats, Floats]:
         """Return weight and bias for blocks of these sides, ordered as by `unshuffle_pixels`, not as in torch."""

@@ -1,12 +1,13 @@
 """Load the library of this CPU, and try it before anything is trusted to it."""
 
+import copy
 import functools
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from image_core.device.installation import is_small
 from image_core.kernel.binding import Binding
-from image_core.kernel.choice import find_kernel
+from image_core.kernel.choice import Kernel, find_kernel
 
 if TYPE_CHECKING:
     from image_core.kernel.library import Library
@@ -18,11 +19,17 @@ def load_binding[B: Binding](kind: type[B], report: Callable[[str], None]) -> B 
     try:
         if kernel is None:
             raise OSError("none was built for this CPU")
-        library = kind(kernel)
-        library.check()
+        library = copy.copy(open_checked(kind, kernel))
     except (OSError, AttributeError, ArithmeticError) as error:
         report(f"the kernel's library cannot be used ({error}), so torch is used, which is slower; reinstall to fix it")
         return None
+    return library
+
+
+@functools.cache
+def open_checked[B: Binding](kind: type[B], kernel: Kernel) -> B:
+    library = kind(kernel)
+    library.check()
     return library
 
 

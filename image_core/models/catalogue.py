@@ -5,6 +5,7 @@ import secrets
 import shutil
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
 
 import platformdirs
@@ -71,8 +72,13 @@ def models_folder() -> Path:
 
 def installed() -> dict[str, Path]:
     """Return name -> folder of every model on this machine; those being written have a name that begins with a dot."""
-    folders = [*sorted(EMBEDDED.glob("*/bundle.json")), *sorted(models_folder().glob("[!.]*/bundle.json"))]
-    return {path.parent.name: path.parent for path in folders}
+    folders = [path.parent for path in sorted(models_folder().glob("[!.]*/bundle.json"))]
+    return {folder.name: folder for folder in (*list_embedded(), *folders)}
+
+
+@cache
+def list_embedded() -> tuple[Path, ...]:
+    return tuple(path.parent for path in sorted(EMBEDDED.glob("*/bundle.json")))
 
 
 def resolve_tier(name: str) -> str:

@@ -232,7 +232,9 @@ def check_options(options: Any) -> None:
     """Check each option of a frozen dataclass, and convert those that were given as text. Raises ValueError."""
     owner: type = type(options)
     for spec in specs_of(owner):
-        object.__setattr__(options, spec.name, spec.checked(getattr(options, spec.name)))
+        value = getattr(options, spec.name)
+        if value is not spec.default:  # a call copies its options dozens of times
+            object.__setattr__(options, spec.name, spec.checked(value))
 
 
 def documented[T](owner: type[T]) -> type[T]:

@@ -4,7 +4,8 @@ from dataclasses import replace
 from functools import cache, partial
 from typing import Any
 
-from image_core.bundle import Bundle, verify_bundle
+from image_core.bundle import Bundle
+from image_core.bundle.reuse import verify_once
 from image_core.device.workers import Workers
 from image_core.engines.interface import LoadSpec, open_engine
 from image_core.engines.kernel import KernelGenerator
@@ -47,7 +48,7 @@ def load_module(bundle: Bundle, device: Any, dtype: Any) -> Any:
 def load_one_step(spec: LoadSpec) -> OneStepUpscaler:
     bundle, options, kind = spec.bundle, spec.options, spec.bundle.kind
     if spec.module is None:
-        verify_bundle(bundle)
+        verify_once(bundle)
     workers = Workers(spec.device.partition(":")[0])
     engine = open_engine(spec, workers.threads_of_call)
     # the text encoder is released before the generator takes its memory

@@ -14,7 +14,7 @@ def prune_network(large: CompactWeights, shape: CompactShape) -> CompactWeights:
     """Keep the first layers of each part, and the most used channels. Raises RecipeError for a larger shape."""
     if any(size > getattr(large.shape, name) for name, size in asdict(shape).items()):
         raise RecipeError(f"[compact] is larger than the network that it is distilled from, {large.shape}")
-    old = {key: torch.from_numpy(value) for key, value in large.arrays.items()}
+    old = {key: torch.tensor(value) for key, value in large.arrays.items()}
     parts = group_layers(large.shape)
     fine = find_most_read([old[f"{name}.weight"] for name in parts["before"] + parts["after"] + parts["last"]])
     coarse = find_most_read([old[f"{name}.weight"] for name in parts["coarse"] + parts["up"]])

@@ -183,7 +183,7 @@ def load_recurrence(weights: CompactWeights, device: torch.device) -> Unrolled:
 def build_state(weights: CompactWeights) -> dict[str, Tensor]:
     """Return the weights of a restoration network under their names in `Unrolled`."""
     names = {key: key if key.startswith("controls.") else f"network.{key}" for key in weights.arrays}
-    return {names[key]: torch.from_numpy(value) for key, value in weights.arrays.items()}
+    return {names[key]: torch.tensor(value) for key, value in weights.arrays.items()}
 
 
 def start_recurrence(recipe: Recipe, device: torch.device) -> Unrolled:

@@ -62,7 +62,7 @@ class TunedModel(nn.Module):
         self.chroma_logit = nn.Parameter(torch.zeros(()))
         self.generator = generator
         network = CompactNetwork(weights.shape)
-        network.load_state_dict({key: torch.from_numpy(value) for key, value in weights.arrays.items()})
+        network.load_state_dict({key: torch.tensor(value) for key, value in weights.arrays.items()})
         self.recurrence = Unrolled(network, device)
         self.recurrence.controls = None  # they are folded into the weights
         self.to(device)

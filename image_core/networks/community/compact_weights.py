@@ -7,10 +7,13 @@ from pathlib import Path
 import numpy as np
 
 from image_core.bundle import Bundle
+from image_core.bundle.reuse import stamp_bundle
+from image_core.device.processor import default_threads
 from image_core.kernel.binding import Binding, Floats
 from image_core.kernel.feedforward import Compact, Conv, Feedforward
-from image_core.networks.community.catalogue import COMPACT_ARCHITECTURE, MAIN
+from image_core.networks.community.catalogue import COMPACT_ARCHITECTURE, MAIN, WEAK_DENOISE
 from image_core.storage.arrays import read_float_arrays
+from image_core.storage.reuse import reuse
 
 PROBE_PX, INT16_ERROR = 64, 0.5 / 255
 """The side of the test image, and the largest RMS error that 16-bit integers may cause on it: 0.05 dB at 35 dB."""
@@ -47,6 +50,22 @@ class CompactState:
 
 def find_main_file(bundle: Bundle) -> Path:
     return bundle.file(f"{MAIN}.safetensors") if bundle.kind.is_folder else bundle.path / bundle.names[0]
+
+
+def load_compact(
+    bundle: Bundle, denoise: float, binding: Binding, int16: bool
+) -> tuple[Feedforward, list[Conv]] | None:
+    """Return a Compact on the kernel and its weights, which the process shares; None for any other network."""
+
+    def pack() -> tuple[Feedforward, list[Conv]] | None:
+        compact = read_compact(find_main_file(bundle))
+        if compact and denoise != 1:
+            weak = read_compact(bundle.file(f"{WEAK_DENOISE}.safetensors"))
+            compact = compact.mix_with(weak, denoise) if weak else None
+        packer = binding.with_threads(default_threads)  # a kept network must not keep a model's workers alive
+        return (compact.build(packer, int16), compact.list_convs()) if compact else None
+
+    return reuse((stamp_bundle(bundle), denoise, binding.layout, int16), pack)
 
 
 def read_compact(path: Path) -> CompactState | None:

@@ -2,14 +2,16 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 import numpy as np
 from safetensors import SafetensorError
 from safetensors.numpy import load_file
 
-from image_core.bundle import EMBEDDED, Bundle, verify_bundle
+from image_core.bundle import EMBEDDED, Bundle
 from image_core.bundle.description import BUNDLED_ESTIMATORS
+from image_core.bundle.reuse import stamp_bundle, verify_once
 from image_core.errors import CheckpointError
 from image_core.networks.compact.doubler import Floats
 from image_core.networks.compact.estimator import WEIGHTS, DamageEstimator
@@ -17,6 +19,7 @@ from image_core.networks.compact.shape import CONTROL_WIDTH, CompactShape
 from image_core.options.controls import Controls
 from image_core.storage.json_file import read_object
 from image_core.storage.json_rules import FLAG, check, whole
+from image_core.storage.reuse import SharedArrays, reuse
 
 SHAPE = {"width": whole(1, 1024), "layers": whole(0, 64), "coarse_width": whole(1, 1024), "coarse_layers": whole(0, 64)}
 
@@ -45,8 +48,8 @@ class CompactWeights:
 
 
 def read_weights(bundle: Bundle, name: str = CLEAN) -> CompactWeights:
-    """Verify the files of a bundle and read one of its networks. Raises CheckpointError."""
-    verify_bundle(bundle)
+    """Verify the files of a bundle and read one of its networks, as read-only arrays. Raises CheckpointError."""
+    verify_once(bundle)
     settings = read_object(bundle.file(f"{name}.json"), "settings")
     # a fine-tuned model may have a restoration network as its only one, with the controls folded in
     check(settings, SHAPE | {"restoration": FLAG}, str(bundle.path / f"{name}.json"), needed=tuple(SHAPE))
@@ -57,14 +60,17 @@ def read_weights(bundle: Bundle, name: str = CLEAN) -> CompactWeights:
     if name == RESTORATION:
         expected |= with_biases({"controls.hidden": (CONTROL_WIDTH, len(Controls._fields))})
         expected["controls.shifts.weight"] = sum(shape.shifted.values()), CONTROL_WIDTH
-    return CompactWeights(shape, read_arrays(bundle.file(f"{name}.safetensors"), expected))
+    path = bundle.file(f"{name}.safetensors")
+    key = stamp_bundle(bundle), name
+    return CompactWeights(shape, reuse(key, lambda: SharedArrays(read_arrays(path, expected), key)))
 
 
 def read_estimator(bundle: Bundle) -> DamageEstimator:
     """Read the network that sets the automatic controls. Raises CheckpointError."""
     path = bundle.file(ESTIMATOR_FILE.name)
     is_bundled = bundle.config.files.get(path.name) in BUNDLED_ESTIMATORS
-    return DamageEstimator(read_arrays(ESTIMATOR_FILE if is_bundled else path, with_biases(WEIGHTS)))
+    read = partial(read_arrays, ESTIMATOR_FILE if is_bundled else path, with_biases(WEIGHTS))
+    return DamageEstimator(reuse((stamp_bundle(bundle), ESTIMATOR), read))
 
 
 def with_biases(layers: Mapping[str, tuple[int, ...]]) -> dict[str, tuple[int, ...]]:

@@ -46,9 +46,9 @@ def test_threads_and_instruction_sets_change_no_bit():
 
 @pytest.mark.parametrize("inputs", [16, 64, 1024])
 def test_no_sum_can_overflow(inputs):
-    panel = np.ones((1, inputs, 16), np.float32)
-    panel[0, 1:, 0], panel[0, :, 1] = 0, 0
-    integers = np.ascontiguousarray(fixed_point(panel)[0, :-1]).view(np.int16).reshape(-1, 16, 2).astype(np.int64)
+    panel = np.ones((inputs, 16), np.float32)
+    panel[1:, 0], panel[:, 1] = 0, 0
+    integers = fixed_point(panel)[0].view(np.int16).reshape(-1, 16, 2).astype(np.int64)
     assert integers.min() == 0 and 2**30 > integers[:, 0].sum() > 32000
     assert LARGEST_INPUT * integers.sum((0, 2)).max() < 2**31
 
