@@ -29,6 +29,7 @@ pytest_plugins = ["tests.support.suites"]
 
 def pytest_collection_finish():
     gc.freeze()  # else every full collection walks through the libraries and all tests, for a second
+    gc.freeze = gc.unfreeze = lambda: None  # each command would undo it
 
 
 def pytest_terminal_summary(terminalreporter):

@@ -1,15 +1,11 @@
 """Settings of the whole process: its memory, its garbage, the turns of its threads."""
 
-import gc
 import importlib.util
 import platform
 import subprocess
 import sys
-import weakref
 
 import pytest
-
-from image_core.device.own_process import uncollected
 
 pytestmark = pytest.mark.integration
 
@@ -34,15 +30,21 @@ def test_memory_is_kept_for_the_next_frame():
 
 
 def test_garbage_is_left_for_a_while_only():
-    class Ring:
-        def __init__(self):
-            self.itself = self
+    code = """
+import gc, weakref
+from image_core.device.own_process import uncollected
 
-    with uncollected():
-        rings = [weakref.ref(Ring()) for _ in range(10_000)]
-        assert all(ring() for ring in rings)
-    gc.collect()
-    assert gc.isenabled() and not any(ring() for ring in rings)
+class Ring:
+    def __init__(self):
+        self.itself = self
+
+with uncollected():
+    rings = [weakref.ref(Ring()) for _ in range(10_000)]
+    assert all(ring() for ring in rings)
+gc.collect()
+assert gc.isenabled() and not any(ring() for ring in rings)
+"""
+    subprocess.run([sys.executable, "-c", code], check=True)
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="policies are Linux's")
