@@ -27,8 +27,11 @@ if TYPE_CHECKING:
     from image_core.options.spec import OptionSpec
     from image_core.options.upscale import AsPublished, UpscaleOptions
     from image_core.pipeline import OSEDiffPipeline
+    from image_core.upscalers.by_name import load_upscaler  # which keeps its typed arguments
     from image_core.upscalers.interface import Upscaler
-    from osediff_video.api import load_upscaler, upscale, upscale_frames, upscale_image
+    from osediff_video.api.frames import upscale_frames
+    from osediff_video.api.image import upscale_image
+    from osediff_video.api.video import upscale
     from osediff_video.job.folder import discard_unfinished, unfinished_frames
     from osediff_video.options.encoding import Encoding
     from osediff_video.options.specs import option_specs
@@ -180,7 +183,7 @@ _MODULES = {
     "is_album": "osediff_video.sources.albums",
     "list_models": "osediff_video.workflow.models.listing",
     "list_videos": "osediff_video.sources.kinds",
-    "load_upscaler": "osediff_video.api",
+    "load_upscaler": "osediff_video.api.model",
     "model_names": "osediff_video.workflow.inspect.probe",
     "option_specs": "osediff_video.options.specs",
     "output_name": "osediff_video.planning.default_size",
@@ -195,9 +198,9 @@ _MODULES = {
     "still": "osediff_video.workflow.preview.still",
     "summarize": "osediff_video.workflow.inspect.summary",
     "unfinished_frames": "osediff_video.job.folder",
-    "upscale": "osediff_video.api",
-    "upscale_frames": "osediff_video.api",
-    "upscale_image": "osediff_video.api",
+    "upscale": "osediff_video.api.video",
+    "upscale_frames": "osediff_video.api.frames",
+    "upscale_image": "osediff_video.api.image",
     "verify_model": "osediff_video.workflow.models.verdict",
 }
 

@@ -33,36 +33,20 @@ from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.shots.prompts import ScenePrompts
 from osediff_video.shots.scenes import Scenes
 from osediff_video.stage import Stage
-from osediff_video.stages.clips import Clips
-from osediff_video.stages.correct import Correct
+from osediff_video.stages import optional
 from osediff_video.stages.deinterlace import Deinterlace, uses_network
 from osediff_video.stages.faces.build import build_image_faces, build_video_faces
 from osediff_video.stages.film.build import build_film_repairs
-from osediff_video.stages.film.stabilize import Stabilize
-from osediff_video.stages.grain import Grain
 from osediff_video.stages.guard.stage import Guard
-from osediff_video.stages.highlights import Highlights
-from osediff_video.stages.interpolation.timing import Timing
 from osediff_video.stages.motion import Motion
 from osediff_video.stages.pace import Pace
 from osediff_video.stages.per_scene import build_per_scene
-from osediff_video.stages.pictures import Pictures
-from osediff_video.stages.prefilter import Prefilter
-from osediff_video.stages.recurrent.live import LiveRestore
 from osediff_video.stages.recurrent.stage import Restore
 from osediff_video.stages.resize import Resize
-from osediff_video.stages.restore_color import RestoreColor
 from osediff_video.stages.strength import Strength
-from osediff_video.stages.tape.dedot import Dedot
-from osediff_video.stages.temporal.anchors import LinkedAnchors
 from osediff_video.stages.temporal.blend import Blend
 from osediff_video.stages.temporal.carry import Carry
-from osediff_video.stages.temporal.filter import TemporalFilter
-from osediff_video.stages.temporal.latent import LatentBlend
-from osediff_video.stages.temporal.links import LinkFrames
-from osediff_video.stages.temporal.live import LiveFilter
 from osediff_video.stages.upscale.anchors import Anchors
-from osediff_video.stages.upscale.live import LiveDetail
 from osediff_video.stages.upscale.overlap import add_overlap
 from osediff_video.stages.upscale.stage import Detail
 
@@ -78,7 +62,8 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
     film = build_film_repairs(scenes, plan.info)
     later = [
         *film,  # plan the camera's path, and take flicker and dirt out of the source
-        model.prefilter and Prefilter(model.prefilter, source),  # an x1 model, whose result replaces the source
+        model.prefilter
+        and optional.Prefilter(model.prefilter, source),  # an x1 model, whose result replaces the source
         restore,  # the compact network: removes damage and upscales, as a rule from several frames
         *(build_detail(plan, scenes, prompts) if model.has_detail else ()),  # a single-image model adds fine detail
         None if restore or model.has_detail else Resize(plan.upscaled_size),  # --model none
@@ -86,11 +71,11 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
         build_per_scene(scenes, "guard", partial(Guard, threads=threads)),  # puts back erased content
         Strength(scenes) if model.is_cascade else None,  # blends the result of lite with a plain resize
         build_video_faces(scenes, plan.source),  # after the guard, which would take their new detail for an error
-        Highlights() if template and template.is_linear else None,  # keeps the levels of an EXR
-        build_per_scene(scenes, "stabilize", lambda _: Stabilize()),  # moves the result onto that path
+        optional.Highlights() if template and template.is_linear else None,  # keeps the levels of an EXR
+        build_per_scene(scenes, "stabilize", lambda _: optional.Stabilize()),  # moves the result onto that path
         *plan.stages,  # the user's own
         plan.interpolation,  # raises the frame rate
-        build_per_scene(scenes, "grain", partial(Grain, threads=threads)),  # last: each new frame gets its own
+        build_per_scene(scenes, "grain", lambda video: optional.Grain(video, threads)),  # last: each frame gets its own
     ]
     stages = [stage for stage in later if stage]
     is_recurrent, reuses = bool(restore and restore.is_recurrent), bool(restore and restore.reuses)
@@ -99,8 +84,8 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
     return [
         *build_deinterlace(plan, model),  # a network fills the missing lines of fields
         *build_corrections(plan, scenes),  # dot crawl, chroma delay, fading, brightness and colour
-        *([Pictures(source.frame_rate)] if film or options.interpolates else []),  # which frames show the same picture
-        *([Timing(options, plan.source)] if options.interpolates else []),  # which pictures move on, and when
+        *([optional.Pictures(source.frame_rate)] if film or options.interpolates else []),  # finds repeated pictures
+        *([optional.Timing(options, plan.source)] if options.interpolates else []),  # which pictures move on, and when
         motion,  # flow, its confidence and duplicate frames, as far as the later stages need them
         *stages,
     ]
@@ -120,10 +105,10 @@ def build_corrections(plan: VideoPlan, scenes: SceneOverrides) -> list[Stage]:
     """Return the corrections of the source that need no optical flow."""
     frames_per_source_frame = round(plan.info.frame_rate / plan.source_frame_rate)
     stages = [
-        build_per_scene(scenes, "dedot", lambda _: Dedot(frames_per_source_frame)),
+        build_per_scene(scenes, "dedot", lambda _: optional.Dedot(frames_per_source_frame)),
         build_chroma_shift(plan, scenes.usual.upscaler.report),
-        RestoreColor() if scenes.restores_color else None,
-        Correct(scenes) if scenes.corrects_picture else None,
+        optional.RestoreColor() if scenes.restores_color else None,
+        optional.Correct(scenes) if scenes.corrects_picture else None,
     ]
     return [stage for stage in stages if stage]
 
@@ -136,7 +121,7 @@ def build_restore(plan: VideoPlan, scenes: SceneOverrides) -> Restore | None:
         return None
     size = get_start_size(source.size, plan.upscaled_size) if model.has_detail else plan.upscaled_size
     if options.realtime:
-        return LiveRestore(compact, scenes, source, size, plan.encoder.siting)
+        return optional.LiveRestore(compact, scenes, source, size, plan.encoder.siting)
     return Restore(compact, scenes, source, size, plan.encoder.siting, plan.waits.next_frame)
 
 
@@ -144,20 +129,20 @@ def build_detail(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts 
     """Return the stages that choose anchor frames, run the model on them, and spread its detail over time."""
     source, size, options = plan.source_format, plan.upscaled_size, plan.options
     if isinstance(scenes.usual.upscaler, ClipUpscaler):  # it is steady by itself
-        return [Clips(scenes, source, size, plan.info.frame_count_estimate)]
+        return [optional.Clips(scenes, source, size, plan.info.frame_count_estimate)]
     siting = None if sampling_of(plan.encoder.pix_fmt) == (1, 1) else plan.encoder.siting
     is_filtered = scenes.usual.upscaler.generative and options.temporal != "off"
-    anchors = (LinkedAnchors if is_filtered else Anchors)(scenes, source, size, siting)
-    detail = (LiveDetail if options.realtime else Detail)(scenes, source, size, anchors.interval, prompts)
+    anchors = (optional.LinkedAnchors if is_filtered else Anchors)(scenes, source, size, siting)
+    detail = (optional.LiveDetail if options.realtime else Detail)(scenes, source, size, anchors.interval, prompts)
     stages = [anchors, *add_overlap(detail)]
     if options.temporal == "latent":
-        stages.append(LatentBlend(scenes, uses_flow=not is_filtered))
+        stages.append(optional.LatentBlend(scenes, uses_flow=not is_filtered))
     if not is_filtered:
         return [*stages, Carry(anchors.interval, size, detail.is_asynchronous)] if anchors.interval > 1 else stages
     if options.realtime or not (plan.waits.key_frame or anchors.interval > 1):
-        return [*stages, LiveFilter(scenes)]
-    links = LinkFrames(source, size, uses_flow=options.flow != "dis")
-    return [links, *stages, TemporalFilter(scenes, anchors.interval)]
+        return [*stages, optional.LiveFilter(scenes)]
+    links = optional.LinkFrames(source, size, uses_flow=options.flow != "dis")
+    return [links, *stages, optional.TemporalFilter(scenes, anchors.interval)]
 
 
 def list_image_stages(model: Upscaler) -> list[Stage]:
@@ -202,4 +187,4 @@ def load_flow_estimator(options: VideoOptions, model: Upscaler) -> Estimator | N
 
 
 def find_pace(stages: list[Stage]) -> Pace | None:
-    return next((stage.pace for stage in stages if isinstance(stage, LiveRestore | LiveDetail)), None)
+    return next((stage.pace for stage in stages if isinstance(stage, Restore | Detail) and stage.pace), None)

@@ -9,7 +9,7 @@ import pytest
 from osediff_video import OseDiffError, OutputError, UpscaleOptions, upscale_image
 from osediff_video.api.errors import naming_arguments
 from osediff_video.files.target import TargetExistsError
-from osediff_video.sources.folder import DamagedFrameError
+from osediff_video.sources.frame_list import DamagedFrameError
 
 
 @pytest.mark.parametrize(

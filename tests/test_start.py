@@ -16,6 +16,7 @@ from cli.gpu_advice import card_advice
 from image_core.device import choice, free_memory
 from image_core.errors import ModelNotFoundError
 from osediff_video.media.probe import probe
+from osediff_video.stages import optional
 from tests.support.media_files import read_times, write_video
 
 pytestmark = pytest.mark.integration
@@ -105,6 +106,14 @@ os.dup2(kept, 1)
 assert upscale("in.mkv", "c.mkv", scale=2, device="cpu").verification.ok""")
     assert "torch" not in modules and (tmp_path / "piped").stat().st_size
     assert read_times(tmp_path / "c.mkv") == read_times(source) and probe(tmp_path / "b.mp4").width == 128
+
+
+def test_a_default_job_imports_only_the_stages_and_formats_that_it_runs(tmp_path):
+    source = write_video(tmp_path / "in.mp4", [512 * n for n in range(3)], size=(24, 32))
+    modules = modules_after_commands(["upscale", str(source), "--device", "cpu"])
+    assert (tmp_path / "in_x4.mp4").is_file()
+    unused = {"osediff_video.images.decode", "osediff_video.images.encode", "osediff_video.sources.folder"}
+    assert not modules & {*optional._MODULES.values(), "osediff_video.stages.faces.stage", *unused}
 
 
 def test_workers_run_the_compact_model_without_torch(tmp_path):

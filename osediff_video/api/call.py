@@ -2,15 +2,12 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from functools import wraps
-from os import PathLike
 from pathlib import Path
 from typing import Any
 
 from image_core.options.arguments import AnyPath
 from image_core.options.upscale import UpscaleOptions
-from image_core.upscalers.by_name import load_upscaler
-from image_core.upscalers.interface import PipelineModel, TorchModel, Upscaler
+from image_core.upscalers.interface import PipelineModel, Upscaler
 from osediff_video.api.loading import (
     Backend,
     Model,
@@ -31,7 +28,7 @@ from osediff_video.api.presets import Arguments, apply_preset
 from osediff_video.options.encoding import Encoding
 from osediff_video.options.video import VideoOptions
 from osediff_video.planning.presets import read_preset
-from osediff_video.planning.resolve import ResolvedJob, resolve_job
+from osediff_video.planning.resolve import ResolvedJob
 
 MET_ANYWAY = {"prefilter"}
 """A model that ignores this option includes the restoration that it asks for."""
@@ -111,20 +108,3 @@ def list_preset_values(given: Arguments[Model]) -> set[str]:
     own = vars(given.options or UpscaleOptions()) | vars(given.video) | vars(given.encoding)
     usual = vars(preset.image) | vars(preset.video) | vars(preset.encoding)
     return {name for name, value in own.items() if value == usual[name]}
-
-
-@wraps(load_upscaler, assigned=("__name__", "__doc__", "__annotations__"))  # with its own path, it can be pickled
-def load_public(
-    model: AnyPath | TorchModel | PipelineModel = "auto", options: UpscaleOptions | None = None, **named: Any
-) -> Upscaler:
-    """Add the model's scale and the checks to the public `load_upscaler`; the package also loads unused settings."""
-    if not isinstance(options, UpscaleOptions):
-        return load_upscaler(model, options, **named)
-    changed = list_changed(options) - MET_ANYWAY
-    refuse_unused(changed, find_switched_off(options, VideoOptions()))
-    if isinstance(model, str | PathLike):
-        options = complete_options(model, None, options)
-    upscaler = load_upscaler(model, options, **named)
-    job = resolve_job(upscaler, any_factor=named.get("any_factor", False), runs_here=False)
-    refuse_unused(changed, find_unused_by_model(job, upscaler.options, None, "auto", "auto"))
-    return upscaler

@@ -6,7 +6,7 @@ from image_core.errors import MediaError
 from osediff_video.files.disc_images import refuse_disc
 from osediff_video.job.result_store import is_made_of
 from osediff_video.sources.albums import is_album
-from osediff_video.sources.folder import is_visible_image
+from osediff_video.sources.frame_list import is_visible_image
 from osediff_video.sources.kinds import list_videos
 
 

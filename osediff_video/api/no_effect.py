@@ -16,7 +16,7 @@ from osediff_video.planning.order import Order
 from osediff_video.planning.output_format import get_suffix
 from osediff_video.planning.resolve import ResolvedJob
 from osediff_video.sources.animation import is_animation
-from osediff_video.sources.folder import is_sequence
+from osediff_video.sources.frame_list import is_sequence
 
 Reasons = dict[str, str]
 """Why options have no effect, by their names."""

@@ -17,7 +17,8 @@ from osediff_video.media.writing.segment import Segment
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.cropping import FramedSource
-from osediff_video.sources.folder import FolderSource, is_sequence
+from osediff_video.sources.frame_list import is_sequence
+from osediff_video.sources.open import as_sequence
 from osediff_video.stage import compute_output_format
 from osediff_video.types import Faults
 
@@ -46,8 +47,8 @@ class Gap:
 def read_source_times(plan: VideoPlan, until_s: float = math.inf) -> PacketTimes:
     """Return the times of the source's frames; none of a pipe or a comparison. Raises MediaError."""
     source = plan.source.whole if isinstance(plan.source, FramedSource) else plan.source
-    if isinstance(source, FolderSource):
-        numbers = range(source.first, source.first + len(source.paths))
+    if sequence := as_sequence(source):
+        numbers = range(sequence.first, sequence.first + len(sequence.paths))
         return PacketTimes(frames=[float(number * source.info.time_base) for number in numbers])
     if isinstance(source, AnimationSource):
         return PacketTimes(frames=[start / 1000 for start in source.starts_ms])

@@ -5,14 +5,13 @@ from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import Literal
+from typing import TYPE_CHECKING, Literal
 
 from image_core.errors import MediaError, OseDiffError, OutputError
 from image_core.storage.parts import remove_leftovers
 from osediff_video.files.placing import put_in_place
 from osediff_video.files.suffixes import is_photo, job_folder, split_pattern
 from osediff_video.files.target import IN_USE, TargetExistsError, check_replaceable, list_content, name_edited
-from osediff_video.images.image_file import ImageFile, writing_beside
 from osediff_video.job.companions.placing import Companions
 from osediff_video.job.companions.repeat import update_companions
 from osediff_video.job.content import describe_result
@@ -22,8 +21,10 @@ from osediff_video.job.result_record import ResultRecord
 from osediff_video.job.result_store import find_record, list_records, store_for_user, store_in_output
 from osediff_video.media.file_tags import find_made
 from osediff_video.planning.order import Order
-from osediff_video.sources.frame_headers import read_header
 from osediff_video.sources.identity import files_of, stamp_of
+
+if TYPE_CHECKING:
+    from osediff_video.images.image_file import ImageFile
 
 Origin = Literal["empty", "result", "edited", "unproven", "foreign"]
 
@@ -52,6 +53,8 @@ def recognise(target: Path, exact: bool = True) -> Origin:
 
 def has_provenance_tag(path: Path) -> bool:
     """Return whether a file says that this program made it."""
+    from osediff_video.sources.frame_headers import read_header
+
     if is_photo(path) and read_header(path).is_result:
         return True
     with suppress(MediaError):
@@ -77,8 +80,10 @@ def copy_date(source: Path, part: Path) -> list[str]:
     return []
 
 
-def place_image(target: Path, image: ImageFile, overwrite: bool, guards: Sequence[Path]) -> list[str]:
+def place_image(target: Path, image: "ImageFile", overwrite: bool, guards: Sequence[Path]) -> list[str]:
     """Do as `place_result` for an image that never counts as finished, such as a comparison. Raises OutputError."""
+    from osediff_video.images.image_file import writing_beside
+
     with writing_beside(target, image, guards) as part:
         return place_result(part, target, ResultRecord(), overwrite=overwrite)
 

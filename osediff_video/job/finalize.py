@@ -30,7 +30,6 @@ from osediff_video.media.audio_changes import list_audio_differences
 from osediff_video.media.cut import Cut
 from osediff_video.media.demuxing.restarts import has_restarts
 from osediff_video.media.file_tags import timecode_at
-from osediff_video.media.gif_tags import gif_tags, with_record
 from osediff_video.media.probe import as_coded, probe
 from osediff_video.media.reading.packet_times import PacketTimes, read_packet_times
 from osediff_video.media.reading.reader import VideoSource
@@ -38,8 +37,6 @@ from osediff_video.media.side_data import CAPTIONS
 from osediff_video.media.stream_plan import StreamPlan
 from osediff_video.media.verify import Verification, verify
 from osediff_video.media.writing.assemble import Assembled, Assembly, assemble
-from osediff_video.media.writing.export import export_gif
-from osediff_video.media.writing.frames import export_folder
 from osediff_video.media.writing.headers import decoding_differences
 from osediff_video.media.writing.losses import holds_captions
 from osediff_video.media.writing.reencode import PassProgress
@@ -176,6 +173,10 @@ def export_images(
     plan: VideoPlan, folder: Path, segments: list[Segment], part: Path, made: str | None, progress: PassProgress
 ) -> None:
     """Decode the segments to a GIF or a folder of frames. made: what was done. Raises OutputError or MediaError."""
+    from osediff_video.media.gif_tags import gif_tags, with_record
+    from osediff_video.media.writing.export import export_gif
+    from osediff_video.media.writing.frames import export_folder
+
     if plan.suffix:
         track = clip_track(Track(segments, folder, plan.encoder.time_base, plan.encoder.rate), plan.cut)
         encoder = replace(plan.encoder, time_base=track.time_base)

@@ -24,7 +24,7 @@ from osediff_video.job.record import MANIFEST, Record, read_record, write_record
 from osediff_video.job.replaced_frames import forget_damaged_frame, has_same_start, record_damaged_frame
 from osediff_video.media.writing.segment import Segment, load_segment, load_segments
 from osediff_video.migrations.jobs import migrate_files
-from osediff_video.sources.folder import DamagedFrameError
+from osediff_video.sources.frame_list import DamagedFrameError
 from osediff_video.sources.identity import Identity, identify, identify_beside, is_unchanged, stamp_of
 
 

@@ -29,7 +29,6 @@ from osediff_video.options.video import VideoOptions
 from osediff_video.planning.method import describe_method
 from osediff_video.planning.order import Order
 from osediff_video.planning.plan import VideoPlan, deciding_factor
-from osediff_video.stages.clips import describe_clips
 from osediff_video.types import ColorTags
 
 PRECISIONS = {"float32": "fp32", "float16": "fp16", "bfloat16": "bf16", "float32 bfloat16": "mixed"}
@@ -63,6 +62,8 @@ def report_method(plan: VideoPlan, model: Upscaler) -> None:
         method = describe_method(plan, model)
         model.report(Remark(method, method))
     if isinstance(model, ClipUpscaler):
+        from osediff_video.stages.clips import describe_clips
+
         workload = model.scheduler.workload_for(*plan.upscaled_size)
         for note in describe_clips(model, plan.upscaled_size, workload, plan.options):
             model.report(f"note: {note}")

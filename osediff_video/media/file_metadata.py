@@ -7,8 +7,6 @@ from typing import Any
 from PIL import Image
 
 from image_core.storage.reading import open_input
-from osediff_video.images.profiles import is_srgb, space_of
-from osediff_video.metadata.gif import find_profile
 from osediff_video.metadata.movie import MovieMetadata, read_movie_metadata
 from osediff_video.metadata.xmp import find_packet
 from osediff_video.types import VideoInfo
@@ -50,6 +48,9 @@ def list_animation_losses(info: VideoInfo) -> list[str]:
     """Return a sentence on the metadata of an animated image, which reaches no result."""
     if info.container not in ANIMATIONS:
         return []
+    from osediff_video.images.profiles import is_srgb, space_of
+    from osediff_video.metadata.gif import find_profile
+
     found: dict[Any, Any] = {}
     # the reader reports damage
     unreadable = OSError, ValueError, SyntaxError, Image.DecompressionBombError

@@ -8,7 +8,7 @@ from typing import Any
 from image_core.storage.files import sha256
 from image_core.storage.reading import open_input
 from image_core.storage.sealed import write_sealed
-from osediff_video.sources.folder import list_frames
+from osediff_video.sources.frame_list import list_frames
 
 HASHED_BYTES = 1 << 20
 PROMPTS = "prompts.json"

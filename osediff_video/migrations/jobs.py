@@ -9,8 +9,6 @@ from image_core.errors import OutputError
 from image_core.options.spec import specs_of
 from image_core.storage.sealed import read_sealed
 from osediff_video.migrations import first_release
-from osediff_video.migrations.detection import recover_detected
-from osediff_video.migrations.rotation import find_unrotated, rotate_segments, rotate_settings
 from osediff_video.migrations.settings import guess_usual, migrate_manifest
 from osediff_video.options.video import VideoOptions
 from osediff_video.sources.identity import identify
@@ -54,6 +52,9 @@ def migrate_job(
     stored = read_sealed(path) or first_release.read_manifest(path)
     if stored is None:
         return None
+    from osediff_video.migrations.detection import recover_detected
+    from osediff_video.migrations.rotation import find_unrotated, rotate_settings
+
     number = stored["format"]
     if number > JOB_FORMAT:
         raise OutputError(
@@ -86,6 +87,8 @@ def migrate_files(folder: Path, job: Migrated, is_shared: bool) -> bool:
     A call that was interrupted can be repeated. is_shared: other processes may be working on the job.
     Raises OSError, MediaError or OutputError.
     """
+    from osediff_video.migrations.rotation import rotate_segments
+
     is_first_release = job.stored["format"] == 1
     if is_first_release:
         first_release.carry_over(folder)

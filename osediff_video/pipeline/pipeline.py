@@ -17,8 +17,8 @@ from osediff_video.prefetch import QUEUE_BYTES, prefetch
 from osediff_video.sources.bookmarks import Bookmarks
 from osediff_video.sources.loop import close_loop, is_looping
 from osediff_video.stage import Format, Stage, compute_output_format
+from osediff_video.stages import optional
 from osediff_video.stages.pace import Pace
-from osediff_video.stages.prefilter import Prefilter
 from osediff_video.stages.recurrent.stage import Restore
 from osediff_video.types import Frame
 from osediff_video.warmup import NEVER, Driver, Link, Span
@@ -110,7 +110,7 @@ class Pipeline:
             return connect(frames, span)
         # a large model gains nothing, live video has to know how long a frame takes, and a user's stage may run a model
         waits = model.generative or self.pace or self.plan.stages
-        others = [stage.model for stage in self.stages if isinstance(stage, Restore | Prefilter)]
+        others = [stage.model for stage in self.stages if isinstance(stage, Restore | optional.Prefilter)]
         defers_checks = self.defers_checks and self.is_resident and not waits
         chain = CudaChain(connect, model, others, self.plan.upscaled_size, defers_checks)
         return chain.run_rewinding(frames, span, self.context_frames) if self.rewinds else chain.run(frames, span)

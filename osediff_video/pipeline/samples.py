@@ -1,7 +1,7 @@
 """Read a few frames from several places of a source, and repair them as the chain does before the model."""
 
 import copy
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from fractions import Fraction
 from itertools import islice
@@ -14,14 +14,11 @@ from osediff_video.media.reading.glimpse import glimpse
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.options.video import VideoOptions
 from osediff_video.prefetch import parallel_map
-from osediff_video.sources.folder import FolderSource
-from osediff_video.stage import Format
+from osediff_video.sources.open import as_sequence
+from osediff_video.stage import Format, Stage
+from osediff_video.stages import optional
 from osediff_video.stages.deinterlace import Deinterlace, uses_network
-from osediff_video.stages.film.deflicker import Deflicker
-from osediff_video.stages.film.despot import Despot
-from osediff_video.stages.film.window import USUAL_RATE
 from osediff_video.stages.motion import Motion
-from osediff_video.stages.pictures import Pictures
 from osediff_video.types import Frame, Source
 
 PLACES, SECONDS_PER_PLACE = (3, 9), 5
@@ -38,8 +35,11 @@ class PairRepair:
         options = options or VideoOptions()
         self.deinterlaces = uses_network(options, deinterlacer)
         self.deinterlace = Deinterlace()
-        chosen = (Deflicker, options.deflicker), (Despot, options.despot)
-        self.film_stages = [stage for stage, is_on in chosen if is_on]
+        self.film_stages: list[Callable[[], Stage]] = []
+        if options.deflicker:
+            self.film_stages.append(optional.Deflicker)
+        if options.despot:
+            self.film_stages.append(optional.Despot)
         self.frames = FILM_FRAMES if self.film_stages else 2
 
     def __call__(self, sample: Sequence[Frame]) -> list[Frame]:
@@ -55,22 +55,25 @@ class PairRepair:
 
 def relate_frames(sample: Sequence[Frame]) -> Iterator[Frame]:
     """Prepare consecutive frames for the repairs of film."""
+    from osediff_video.stages.film.window import USUAL_RATE
+
     motion = Motion(Format(*sample[0].size, 8, Fraction(1), Fraction(1)), (), repairs_film=True)
     numbered = (replace(frame, index=index) for index, frame in enumerate(sample))
-    return motion.run(Pictures(USUAL_RATE).run(numbered))
+    return motion.run(optional.Pictures(USUAL_RATE).run(numbered))
 
 
 def read_samples(source: Source, frames: int) -> Iterator[list[Frame]]:
     """Yield up to so many consecutive frames from evenly spread places; none of a non-seekable input."""
     info = source.info
-    if info.path == PIPE or not isinstance(source, VideoSource | FolderSource):
+    sequence = as_sequence(source)
+    if info.path == PIPE or not (sequence or isinstance(source, VideoSource)):
         return
     duration_s = Fraction(info.duration_s or 0)
     count = min(max(PLACES[0], round(duration_s / SECONDS_PER_PLACE)), PLACES[1]) if duration_s else 1
 
     def read(place: int) -> list[Frame]:
         share = Fraction(2 * place + 1, 2 * count)
-        number = int(share * len(source.paths)) if isinstance(source, FolderSource) else 0
+        number = int(share * len(sequence.paths)) if sequence else 0
         return read_place(source, info.begins_s + share * duration_s, number, frames)
 
     # the first frame waits for this

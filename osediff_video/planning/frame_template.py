@@ -1,18 +1,24 @@
 """Plan what the files of an image sequence take over from their source."""
 
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
-from osediff_video.images.frame_template import FrameTemplate
 from osediff_video.planning.order import Order
 from osediff_video.sources.cropping import FramedSource
-from osediff_video.sources.folder import FolderSource
-from osediff_video.sources.sampling import find_sampling
+from osediff_video.sources.open import as_sequence
 from osediff_video.types import Source, VideoInfo
 from osediff_video.types.geometry import ROTATIONS
 
+if TYPE_CHECKING:
+    from osediff_video.images.frame_template import FrameTemplate
+    from osediff_video.sources.folder import FolderSource
 
-def plan_template(opened: Source, order: Order, output: VideoInfo) -> FrameTemplate:
+
+def plan_template(opened: Source, order: Order, output: VideoInfo) -> "FrameTemplate":
     """Return the template. output: the frames after all stages. Raises MediaError or OSError."""
+    from osediff_video.images.frame_template import FrameTemplate
+    from osediff_video.sources.sampling import find_sampling
+
     folder = find_folder(opened)
     template = folder.template if folder else FrameTemplate()
     info = opened.info
@@ -37,6 +43,5 @@ def list_frame_losses(opened: Source) -> list[str]:
     return folder.losses if folder else []
 
 
-def find_folder(opened: Source) -> FolderSource | None:
-    whole = opened.whole if isinstance(opened, FramedSource) else opened
-    return whole if isinstance(whole, FolderSource) else None
+def find_folder(opened: Source) -> "FolderSource | None":
+    return as_sequence(opened.whole if isinstance(opened, FramedSource) else opened)

@@ -14,11 +14,8 @@ from osediff_video.files.suffixes import (
     is_media,
     split_pattern,
 )
-from osediff_video.images.metadata import JPEG
-from osediff_video.images.sampling import is_lossless_webp
 from osediff_video.planning.order import Order
-from osediff_video.sources.folder import is_sequence, list_frames
-from osediff_video.sources.frame_order import number_frames
+from osediff_video.sources.frame_list import is_sequence, list_frames
 
 
 class FrameNames(NamedTuple):
@@ -52,6 +49,8 @@ def resolve_frame_names(order: Order) -> tuple[Order, FrameNames]:
     order = replace(order, target=folder, encoding=replace(order.encoding, frames=asked))
     if not (is_sequence(order.source) and (asked or not (folder == PIPE or is_media(folder)))):
         return order, FrameNames(asked)
+    from osediff_video.sources.frame_order import number_frames
+
     paths = list_frames(order.source)
     keep_names = order.options.keep_names
     pattern = asked or Path(FRAME_NAMES).stem + choose_format(paths[0], keep_names)
@@ -66,6 +65,9 @@ def resolve_frame_names(order: Order) -> tuple[Order, FrameNames]:
 
 def choose_format(first: Path, keep_names: bool | None) -> str:
     """Return the suffix for the results of such frames."""
+    from osediff_video.images.metadata import JPEG
+    from osediff_video.images.sampling import is_lossless_webp
+
     suffix = first.suffix.lower()
     if suffix not in (CINEMA_IMAGES if keep_names is False else FRAME_SUFFIXES):
         return ".png"

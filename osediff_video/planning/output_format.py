@@ -12,7 +12,6 @@ from osediff_video.media.writing.pixel_formats import is_subsampled
 from osediff_video.options.parsing import parse_size
 from osediff_video.planning.order import Order
 from osediff_video.stage import Format, compute_output_format
-from osediff_video.stages.interpolation.retiming import retime_format
 from osediff_video.types import VideoInfo
 
 
@@ -42,6 +41,8 @@ def after_stages(info: VideoInfo, order: Order, height: int, width: int) -> tupl
 
 def interpolate_format(info: VideoInfo, order: Order, before: Format) -> Format:
     """Return the format after `--interpolate`. Raises OutputError."""
+    from osediff_video.stages.interpolation.retiming import retime_format
+
     options = order.options
     asked = f"--interpolate {options.interpolate}" if options.interpolate else f"--slow-motion {options.slow_motion}"
     try:

@@ -41,8 +41,7 @@ from osediff_video.sources.cropping import FramedSource
 from osediff_video.sources.detected import Detected
 from osediff_video.sources.open import open_source
 from osediff_video.stage import Format, Stage
-from osediff_video.stages.interpolation.stage import Interpolation
-from osediff_video.stages.interpolation.timing import PAUSE_S
+from osediff_video.stages import optional
 from osediff_video.types import UPRIGHT, Remark, Source, VideoInfo
 
 DEFAULT_ENCODING = Encoding()
@@ -127,9 +126,9 @@ class VideoPlan:
     @property
     def interpolation(self) -> Stage | None:
         """Return the stage of `--interpolate` and `--slow-motion`, if one is set."""
-        return (
-            Interpolation(self.options, self.source_format, self.segment_frames) if self.options.interpolates else None
-        )
+        if not self.options.interpolates:
+            return None
+        return optional.Interpolation(self.options, self.source_format, self.segment_frames)
 
     def output_frames(self, source_frames: int | None) -> int | None:
         """Return how many frames are made of a number of source frames; None for None."""
@@ -246,8 +245,10 @@ def plan_opened(
     info, notes = opened.info, list(notes)
     size = video_size(info, order)
     suffix = get_suffix(order)
-    if options.interpolates and 1 / info.frame_rate > PAUSE_S[1]:
-        notes.append(f"interpolation repeats a frame that lasts over {PAUSE_S[1]:g} s, as a slide or a pause")
+    if options.interpolates:
+        from osediff_video.stages.interpolation.timing import describe_pauses
+
+        notes += describe_pauses(info.frame_rate)
     if target == PIPE:
         return plan_pipe(opened, order, *size, notes)
     if options.realtime:

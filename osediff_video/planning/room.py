@@ -11,7 +11,6 @@ from humanize import naturalsize
 from image_core.errors import OutputError
 from image_core.upscalers.interface import Upscaler
 from osediff_video.files.target import find_existing
-from osediff_video.media.writing.frame_files import count_raw_bytes
 from osediff_video.media.writing.room import (
     LEAST_BYTES_PER_PIXEL,
     available_bytes,
@@ -75,6 +74,8 @@ def warn_of_room(plan: VideoPlan, model: Upscaler | None = None) -> str | None:
     total = plan.output_frames(plan.info.frame_count_estimate)
     if not (plan.is_sequence and total):
         return None
+    from osediff_video.media.writing.frame_files import count_raw_bytes
+
     available = available_bytes(plan.target)
     most = NOISE_BYTES * count_raw_bytes(plan.encoder)
     if count_sequence_peak(plan.target, total, most) <= available:  # no frame needs to be read

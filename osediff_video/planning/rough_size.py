@@ -16,11 +16,9 @@ from image_core.images import get_white, resize_bicubic
 from image_core.storage.reading import suppress_damage
 from image_core.upscalers.interface import Size, Upscaler
 from osediff_video.files.suffixes import PIPE
-from osediff_video.media.writing.frame_files import encode_file
 from osediff_video.media.writing.room import count_sequence_peak
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.sources.background import read_places
-from osediff_video.stages.grain import AUTO_AMOUNTS
 from osediff_video.types import Frame
 
 VIDEO_BYTES = 0.02  # for each output pixel at the next CRF
@@ -70,6 +68,8 @@ def estimate_sequence(plan: VideoPlan, model: Upscaler | None) -> SequenceSpace 
 
     model: as `choose_job_model` returns it; None where other processes run it. Raises OseDiffError or OSError.
     """
+    from osediff_video.media.writing.frame_files import encode_file
+
     total = plan.output_frames(plan.info.frame_count_estimate)
     if not total or plan.path == PIPE:
         return None
@@ -89,6 +89,8 @@ def estimate_sequence(plan: VideoPlan, model: Upscaler | None) -> SequenceSpace 
 
 def choose_noise(plan: VideoPlan, model: Upscaler | None) -> float:
     """Return the deviation of the noise that stands in for the model's detail and for `--grain`."""
+    from osediff_video.stages.grain import AUTO_AMOUNTS
+
     detail = GENERATED_NOISE if model is None or model.generative else DETAIL_NOISE
     grain = plan.options.grain
     if grain == "auto" or (grain is None and model and model.grain):

@@ -13,7 +13,7 @@ from osediff_video.options.video import VideoOptions
 from osediff_video.planning.kept_names import resolve_frame_names
 from osediff_video.planning.order import Order
 from osediff_video.shots.shot_list import read_shot_list
-from osediff_video.sources.folder import is_sequence, list_frames
+from osediff_video.sources.frame_list import is_sequence, list_frames
 from osediff_video.sources.open import open_source
 from osediff_video.types import UPRIGHT, ColorTags
 

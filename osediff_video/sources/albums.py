@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 from PIL import Image
 
 from image_core.options.arguments import check_arguments
-from osediff_video.sources.folder import is_visible_image, natural_order
+from osediff_video.sources.frame_list import is_visible_image, natural_order
 
 PAIRS = 5
 THUMBNAIL_SIZE = 16, 16

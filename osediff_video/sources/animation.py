@@ -14,7 +14,6 @@ from PIL.PngImagePlugin import PngImageFile
 from image_core.errors import MediaError
 from image_core.storage.reading import open_input
 from osediff_video.files.suffixes import is_photo
-from osediff_video.images.hdr_stills import stated_color
 from osediff_video.sources.kinds import kind_of
 from osediff_video.types import MILLISECOND, Bookmark, Faults, Frame, VideoInfo
 
@@ -58,6 +57,8 @@ class AnimationSource:
 
     def __init__(self, path: Path, start_s: Fraction | None = None, end_s: Fraction | None = None) -> None:
         """Read size and durations. Raises MediaError when the file cannot be read."""
+        from osediff_video.images.hdr_stills import stated_color
+
         self.path, self.faults = path, Faults()
         self.start_s, self.end_s = start_s or Fraction(0), end_s
         try:

@@ -6,19 +6,21 @@ from dataclasses import replace
 from fractions import Fraction
 from itertools import islice
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from image_core.errors import OseDiffError
 from image_core.storage.reading import suppress_damage
 from osediff_video.files.suffixes import PIPE
-from osediff_video.images.conversion import GREY, Background, choose_background, describe_compositing
-from osediff_video.images.image_file import OPAQUE
 from osediff_video.media.reading.glimpse import glimpse
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.cropping import FramedSource
-from osediff_video.sources.folder import FolderSource
+from osediff_video.sources.open import as_sequence
 from osediff_video.types import Frame, Source
+
+if TYPE_CHECKING:
+    from osediff_video.images.conversion import Background
 
 MOST_PIXELS = 5e7
 """A source with more in all its frames is only sampled, so that planning stays quick."""
@@ -30,9 +32,14 @@ IN_VIDEOS = ".mov (ProRes 4444), .mkv (FFV1) or .webm"
 
 def plan_background(encoder: EncoderPlan, source: Source, suffix: str) -> EncoderPlan:
     """Return the plan with a background and a note on it, if it needs one. suffix: of the result; "" for frames."""
+    if not source.info.alpha:
+        return encoder
+    from osediff_video.images.conversion import describe_compositing
+    from osediff_video.images.image_file import OPAQUE
+
     frame_suffix = Path(encoder.frames).suffix.lower()
     is_opaque = not suffix and frame_suffix in OPAQUE
-    if not source.info.alpha or (encoder.alpha and not is_opaque):
+    if encoder.alpha and not is_opaque:
         return encoder
     background = find_background(source)
     if is_opaque:
@@ -42,14 +49,16 @@ def plan_background(encoder: EncoderPlan, source: Source, suffix: str) -> Encode
     return replace(encoder, background=background, notes=(*encoder.notes, note), losses=(*encoder.losses, note))
 
 
-def find_background(source: Source) -> Background | None:
+def find_background(source: Source) -> "Background | None":
     """Return the background; grey, on which white and black both show, where the picture is unknown."""
+    from osediff_video.images.conversion import GREY, choose_background
+
     source = source.whole if isinstance(source, FramedSource) else source
     info = source.info
     if info.path == PIPE:
         return GREY
     is_short = (info.frame_count_estimate or MOST_PIXELS) * info.height * info.width <= MOST_PIXELS
-    can_seek = isinstance(source, VideoSource | FolderSource) and info.container not in ("gif", "apng")
+    can_seek = as_sequence(source) or (isinstance(source, VideoSource) and info.container not in ("gif", "apng"))
     frames = read_places(source) if can_seek and not is_short else read_throughout(source)
     with suppress_damage(OseDiffError):  # the job reports damage when it gets there
         pictures = ((frame.image, frame.alpha) for frame in frames if frame.alpha is not None)
@@ -62,7 +71,8 @@ def read_throughout(source: Source) -> Iterator[Frame]:
     step = 1 + (source.info.frame_count_estimate or 0) // MOST_FRAMES
     if isinstance(source, VideoSource):
         return islice(VideoSource(source.info, start_s=source.start_s, end_s=source.end_s).frames(), 0, None, step)
-    if isinstance(source, FolderSource | AnimationSource):  # a copy, since reading resets the count of faults
+    if as_sequence(source) or isinstance(source, AnimationSource):
+        # a copy, since reading resets the count of faults
         return islice(copy.copy(source).frames(), 0, None, step)
     return iter(())
 

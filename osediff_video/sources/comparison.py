@@ -13,7 +13,6 @@ import numpy as np
 
 from image_core.errors import MediaError
 from image_core.images import to_eight_bit
-from osediff_video.images.conversion import convert_picture
 from osediff_video.options.specs import Layout
 from osediff_video.options.video import VideoOptions
 from osediff_video.sources.background import find_background
@@ -164,6 +163,8 @@ class Comparison:
         return compose(self.flatten(a), self.flatten(b), self.layout, time_s)
 
     def flatten(self, frame: Frame) -> ImageArray:
+        from osediff_video.images.conversion import convert_picture
+
         return convert_picture(frame.image, frame.alpha, self.info.color, self.background, keeps_color=True)
 
     def paired_by_time(self) -> Iterator[tuple[Frame, Frame]]:

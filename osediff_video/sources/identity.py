@@ -15,7 +15,7 @@ from image_core.reporting.activity import doing
 from image_core.storage.files import sha256
 from image_core.storage.reading import open_input, retry_read
 from osediff_video.files.suffixes import PIPE
-from osediff_video.sources.folder import is_sequence, list_frames
+from osediff_video.sources.frame_list import is_sequence, list_frames
 
 BLOCK_BYTES = 1 << 20
 SAMPLES = 32

@@ -5,7 +5,6 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from osediff_video.images.edges import fill_transparent
-from osediff_video.media.gif_tags import ONCE, gif_tags
 from osediff_video.options.video import VideoOptions
 from osediff_video.types import Frame, Source
 
@@ -15,6 +14,8 @@ class Return:
 
 
 def is_looping(source: Source, options: VideoOptions) -> bool:
+    from osediff_video.media.gif_tags import ONCE, gif_tags
+
     is_whole = not options.start_s and options.end_s is None and source.info.path.is_file()
     return (
         is_whole and source.info.container in ("gif", "apng", "png", "webp") and gif_tags(source.info.path).loop != ONCE

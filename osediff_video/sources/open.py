@@ -4,6 +4,7 @@ import math
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from image_core.errors import MediaError
 from osediff_video.files.disc_images import part_advice, refuse_disc
@@ -21,11 +22,14 @@ from osediff_video.sources.aspect import aspect_notes, with_aspect
 from osediff_video.sources.corrections import rotated_info, with_input_color
 from osediff_video.sources.cropping import choose_window, crop_notes, cropped_info, framed_images
 from osediff_video.sources.detected import Detected
-from osediff_video.sources.folder import FolderSource, is_sequence
+from osediff_video.sources.frame_list import is_sequence
 from osediff_video.sources.interlacing import choose_deinterlacer, deinterlaced_info, follows_combs
 from osediff_video.sources.no_effect import without_effect
 from osediff_video.types import MILLISECOND, Remark, Source, VideoInfo
 from osediff_video.types.color import UNSAID
+
+if TYPE_CHECKING:
+    from osediff_video.sources.folder import FolderSource
 
 
 def open_source(
@@ -44,6 +48,8 @@ def open_source(
     refuse_disc(path)
     on_screen = bool(options.start_s) and (detected is None or detected.starts_on_screen)
     if is_sequence(path):
+        from osediff_video.sources.folder import FolderSource
+
         mixed, damaged = options.size is not None, options.allow_damaged
         first_s = count_skipped(options, options.fps) / options.fps if on_screen else options.start_s
         suffix = frame_suffix if detected is None or detected.keeps_profile else None
@@ -110,7 +116,7 @@ def open_source(
 
 
 def with_geometry(
-    images: FolderSource | AnimationSource, notes: list[str], options: VideoOptions, detected: Detected | None
+    images: "FolderSource | AnimationSource", notes: list[str], options: VideoOptions, detected: Detected | None
 ) -> tuple[Source, list[str]]:
     """Return a source of images with the rotation, the aspect ratio and the crop applied, and the notes on them."""
     notes = [*notes, *aspect_notes(rotated_info(images.info, options.rotate), options.aspect)]
@@ -133,3 +139,12 @@ def count_skipped(options: VideoOptions, rate: Fraction) -> int:
     """Return how many frames of a constant rate come before the one that is on screen at the start."""
     number = math.floor(((options.start_s or 0) + measure_rounding(rate)) * rate)
     return number if options.end_s is None else min(number, math.ceil(options.end_s * rate) - 1)
+
+
+def as_sequence(source: Source) -> "FolderSource | None":
+    """Return the source if it reads an image sequence. For a video, this imports no reader of images."""
+    if source.info.container != "folder":
+        return None
+    from osediff_video.sources.folder import FolderSource
+
+    return source if isinstance(source, FolderSource) else None

@@ -4,7 +4,7 @@ from image_core.storage.reading import read_input
 from osediff_video.images.sampling import Sampling, read_file_sampling
 from osediff_video.media.yuv import sampling_of
 from osediff_video.sources.animation import is_animation
-from osediff_video.sources.folder import is_sequence, list_frames
+from osediff_video.sources.frame_list import is_sequence, list_frames
 from osediff_video.types import VideoInfo
 
 OF_PIXEL_FORMAT: dict[tuple[int, int] | None, Sampling] = {(1, 1): "4:4:4", (2, 1): "4:2:2"}

@@ -3,15 +3,18 @@
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import cached_property
+from typing import TYPE_CHECKING
 
 from image_core.engines.interface import Engine
 from osediff_video.images.edges import fill_transparent
-from osediff_video.media.interlace.learned.network import FieldNetworks
 from osediff_video.media.interlace.refinement import Interpolated
 from osediff_video.options.video import VideoOptions
 from osediff_video.prefetch import parallel_map
 from osediff_video.stage import Stage
 from osediff_video.types import Frame
+
+if TYPE_CHECKING:
+    from osediff_video.media.interlace.learned.network import FieldNetworks
 
 
 def uses_network(options: VideoOptions, of_model: str) -> bool:
@@ -30,7 +33,9 @@ class Deinterlace(Stage):
         self.threads = threads if engine is None or engine.spec.engine == "kernel" else 1
 
     @cached_property
-    def networks(self) -> FieldNetworks:
+    def networks(self) -> "FieldNetworks":
+        from osediff_video.media.interlace.learned.network import FieldNetworks
+
         return FieldNetworks(self.engine)  # most videos never need them
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:

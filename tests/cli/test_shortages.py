@@ -98,7 +98,7 @@ def write_large_frame(path):
 
 LIMIT_AT_THE_START = """
 import psutil, resource
-import osediff_video.api
+from osediff_video import upscale, upscale_image
 resource.setrlimit(resource.RLIMIT_AS, (psutil.Process().memory_info().vms + 1_000_000_000, -1))
 """
 

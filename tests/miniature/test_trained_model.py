@@ -16,7 +16,7 @@ import pytest
 from image_core.device.memory import Workload
 from image_core.images import resize_bicubic, to_tensor
 from image_core.options.upscale import UpscaleOptions
-from osediff_video.api import load_upscaler
+from osediff_video.api.model import load_upscaler
 from train.data.degrade import BLURRY, degrade
 from train.demo.drawings import TAGS, draw
 from train.demo.model import export_model

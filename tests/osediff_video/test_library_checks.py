@@ -21,7 +21,7 @@ from osediff_video.planning.plan import VideoPlan, plan_video
 from osediff_video.run.video import run_plan
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.comparison import compose
-from osediff_video.sources.folder import list_frames
+from osediff_video.sources.frame_list import list_frames
 from osediff_video.sources.open import open_source
 from osediff_video.stages.motion import Motion
 from osediff_video.stages.upscale import stage as model_stage

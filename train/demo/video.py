@@ -10,7 +10,8 @@ from numpy.typing import NDArray
 
 from image_core.options.upscale import UpscaleOptions
 from image_core.storage.files import replacing
-from osediff_video.api import load_upscaler, upscale_frames
+from osediff_video.api.frames import upscale_frames
+from osediff_video.api.model import load_upscaler
 from osediff_video.options.video import VideoOptions
 from train.demo.drawings import COUNT, TAGS, draw
 

@@ -13,7 +13,8 @@ from image_core.images import ImageArray, get_white, resize_bicubic, to_tensor
 from image_core.networks.perceptual import Perceptual
 from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
-from osediff_video.api import upscale_frames, upscale_image
+from osediff_video.api.frames import upscale_frames
+from osediff_video.api.image import upscale_image
 from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.metrics.image import luma, ssim
 from train.data.tuning.excerpts import DeepClip

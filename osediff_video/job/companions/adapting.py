@@ -12,8 +12,6 @@ from PIL import Image, UnidentifiedImageError
 
 from image_core.storage.reading import open_input, read_input
 from osediff_video.files.suffixes import is_photo
-from osediff_video.images.geometry import read_geometry
-from osediff_video.images.whole_picture import remove_previews
 from osediff_video.job.companions.finding import AUDIO, TIMED
 from osediff_video.job.result_record import ResultRecord
 from osediff_video.media.cut import WHOLE, Cut
@@ -145,6 +143,8 @@ def adapt(companion: Path, adaptation: Adaptation) -> Path | None:
 
 def blank_thumbnail(data: bytes, target: Path) -> Path:
     """Write a black JPEG with the EXIF of a camera's thumbnail, which holds the video's date. Raises ValueError."""
+    from osediff_video.images.whole_picture import remove_previews
+
     try:
         exif = Image.open(io.BytesIO(data)).info.get("exif")
     except UnidentifiedImageError as error:
@@ -170,6 +170,8 @@ def has_pictures(xmp: bytes) -> bool:
 
 
 def measure_change(source: Path, target: Path) -> Change:
+    from osediff_video.images.geometry import read_geometry
+
     if is_photo(target):
         turn, before = read_geometry(source)
         return Change(turn, before, read_geometry(target)[1])

@@ -5,40 +5,43 @@ network takes far longer, so it runs only on frames that reach a result.
 """
 
 from collections.abc import Callable, Mapping
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from av.video.frame import VideoFrame
 from numpy.typing import NDArray
 
 from osediff_video.media.color import is_rgb
 from osediff_video.media.interlace.frames import Interpolator, buffer_arguments, chain, woven
-from osediff_video.media.interlace.learned.alignment import list_neighbours
-from osediff_video.media.interlace.learned.network import FieldNetworks
 from osediff_video.media.yuv import samples
 from osediff_video.types import Frame
+
+if TYPE_CHECKING:
+    from osediff_video.media.interlace.learned.network import FieldNetworks
 
 
 class Progressive(NamedTuple):
     """Hold a progressive frame. refine: makes it again with the networks; None if no line of it is interpolated."""
 
     frame: VideoFrame
-    refine: Callable[[FieldNetworks], VideoFrame] | None = None
+    refine: "Callable[[FieldNetworks], VideoFrame] | None" = None
 
 
 class Interpolated(NamedTuple):
     """Mark a frame with lines from bwdif. refine: returns it with those of the learned deinterlacer, in any thread."""
 
-    refine: Callable[[FieldNetworks], Frame]
+    refine: "Callable[[FieldNetworks], Frame]"
 
 
 def refine_field(
-    frames: Mapping[int, VideoFrame], field: int, first: str, rough: VideoFrame, networks: FieldNetworks
+    frames: Mapping[int, VideoFrame], field: int, first: str, rough: VideoFrame, networks: "FieldNetworks"
 ) -> VideoFrame:
     """Return the frame of a field. Any thread may call this: it changes no argument.
 
     frames: by their numbers, up to two on each side. field: two for each frame. first, rough: bwdif's field order and
     result.
     """
+    from osediff_video.media.interlace.learned.alignment import list_neighbours
+
     number, copies = field // 2, {number: woven(frame, frame) for number, frame in frames.items()}
     is_bottom = field % 2 != (first == "bff")
     if first == "auto":  # bwdif has followed a flag of the frame that PyAV does not show

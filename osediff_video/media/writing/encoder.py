@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import av
 from av.codec.codec import UnknownCodecError
@@ -21,8 +22,6 @@ from image_core.device.free_memory import free_ram
 from image_core.device.processor import default_threads, processor_features
 from image_core.errors import OutOfMemoryError, OutputError
 from osediff_video.files.suffixes import FRAME_NAMES
-from osediff_video.images.conversion import Background, convert_picture, describe_colors
-from osediff_video.images.frame_template import FrameTemplate
 from osediff_video.media.color import ColorConverter
 from osediff_video.media.writing.captions import caption_codec, with_captions
 from osediff_video.media.writing.encoder_log import words_of
@@ -47,6 +46,10 @@ from osediff_video.options.encoding import HARDWARE_CRF, Encoding
 from osediff_video.types import ColorTags, Frame, Light, Planes, Remark, VideoInfo
 from osediff_video.types.color import BT709, PQ, RGB
 from osediff_video.types.planes import LEFT, TOP_LEFT
+
+if TYPE_CHECKING:
+    from osediff_video.images.conversion import Background
+    from osediff_video.images.frame_template import FrameTemplate
 
 MOST_GIF_RATE = 50
 
@@ -103,8 +106,8 @@ class EncoderPlan:
     bitrate: int | None = None
     tv: bool = False
     source_color: ColorTags | None = None
-    background: Background | None = None
-    template: FrameTemplate | None = None
+    background: "Background | None" = None
+    template: "FrameTemplate | None" = None
 
     @property
     def is_tone_mapped(self) -> bool:
@@ -116,6 +119,8 @@ class EncoderPlan:
         background = None if self.alpha or frame.alpha is None else self.background
         if background is None and not self.is_tone_mapped:
             return frame
+        from osediff_video.images.conversion import convert_picture
+
         color = self.source_color or self.color
         image = convert_picture(rgb_of(frame), frame.alpha, color, background, keeps_color=not self.is_tone_mapped)
         return Frame(image, frame.pts, frame.duration, frame.alpha)
@@ -184,9 +189,12 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
         losses += format_losses(info, codec, pix_fmt)
     if suffix == "":
         losses += frames_losses(info, encoding.frames or FRAME_NAMES)
-    picture_suffix = suffix or Path(encoding.frames or FRAME_NAMES).suffix.lower()
-    if suffix in ("", ".gif") and (note := describe_colors(info.color, picture_suffix)):
-        (notes if picture_suffix == ".png" else losses).append(note)
+    if suffix in ("", ".gif"):
+        from osediff_video.images.conversion import describe_colors
+
+        picture_suffix = suffix or Path(encoding.frames or FRAME_NAMES).suffix.lower()
+        if note := describe_colors(info.color, picture_suffix):
+            (notes if picture_suffix == ".png" else losses).append(note)
     losses += extras_losses(info, codec, suffix)
     if suffix != ".gif":
         notes += playback_notes(encoding, codec, pix_fmt, width, height, info.frame_rate)

@@ -4,8 +4,6 @@ from pathlib import Path
 
 from image_core.errors import OutputError
 from osediff_video.files.suffixes import FRAME_SUFFIXES
-from osediff_video.images import exr
-from osediff_video.images.encode import SIXTEEN_BIT
 from osediff_video.media.side_data import CAPTIONS, FRAME_METADATA, SPHERICAL, STEREO, STEREO_TAG, TIME_CODE
 from osediff_video.media.writing.captions import caption_codec
 from osediff_video.options.encoding import Encoding
@@ -65,6 +63,9 @@ def extras_losses(info: VideoInfo, codec: str, suffix: str) -> list[str]:
 
 def frames_losses(info: VideoInfo, names: str) -> list[str]:
     """Return what frames of a folder lose in the format of their names. Raises OutputError for one never written."""
+    from osediff_video.images import exr
+    from osediff_video.images.encode import SIXTEEN_BIT
+
     suffix = Path(names).suffix.lower()
     if suffix not in FRAME_SUFFIXES:
         raise OutputError(f"{names}: frames cannot be written as {suffix}; expected one of {' '.join(FRAME_SUFFIXES)}")

@@ -3,7 +3,7 @@
 from contextlib import suppress
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import av
 
@@ -15,9 +15,11 @@ from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.color.curves import Curves, parse_curves
 from osediff_video.media.container import ffmpeg_name, reason
 from osediff_video.media.writing.encoder import Encoder, EncoderPlan, add_video
-from osediff_video.media.writing.frame_files import FileWriter
 from osediff_video.media.writing.levels import SAMPLED, model_change, saturation
 from osediff_video.types import Bookmark, Frame
+
+if TYPE_CHECKING:
+    from osediff_video.media.writing.frame_files import FileWriter
 
 
 @dataclass(frozen=True)
@@ -154,7 +156,7 @@ class SegmentWriter:
         self.damage: Controls | None = None
         self.curves: Curves | None = None
         try:
-            self.output = FileWriter(self.part, plan) if plan.template else VideoWriter(self.part, plan)
+            self.output = open_output(self.part, plan)
         except (av.FFmpegError, ValueError, OSError) as error:
             raise OutputError(f"{self.part}: cannot be written ({reason(error)})") from error
 
@@ -194,7 +196,7 @@ class SegmentWriter:
                 self.curves,
                 len(self.source_indices),
                 self.is_grey,
-                tuple(self.output.sizes) if isinstance(self.output, FileWriter) else (),
+                () if isinstance(self.output, VideoWriter) else tuple(self.output.sizes),
             )
             segment.save(self.folder)
         except (av.FFmpegError, OSError) as error:
@@ -214,3 +216,11 @@ class SegmentWriter:
                 self.output.close()
         finally:
             self.part.unlink(missing_ok=True)
+
+
+def open_output(path: Path, plan: EncoderPlan) -> "VideoWriter | FileWriter":
+    if plan.template:
+        from osediff_video.media.writing.frame_files import FileWriter
+
+        return FileWriter(path, plan)
+    return VideoWriter(path, plan)

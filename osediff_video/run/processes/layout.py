@@ -15,7 +15,7 @@ from osediff_video.media.writing.encoder_threads import X264_BYTES, estimate_enc
 from osediff_video.options.video import torch_settings
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.shots.scenes import Scenes
-from osediff_video.sources.folder import FolderSource
+from osediff_video.sources.open import as_sequence
 
 SERIAL, SERIAL_WITH_DETAIL, SERIAL_WITH_GPU = 0.2, 0.12, 0.3
 """Estimates of the share of its work that one process cannot spread over cores; see `benchmarks.ceiling`."""
@@ -59,7 +59,7 @@ class Costs:
 
 def can_share(plan: VideoPlan, model: Upscaler, scenes: Scenes) -> bool:
     """Return whether another process can rebuild the job quickly, and gets the same bits."""
-    is_seekable = plan.path != PIPE and isinstance(plan.source, VideoSource | FolderSource)
+    is_seekable = plan.path != PIPE and (isinstance(plan.source, VideoSource) or bool(as_sequence(plan.source)))
     free_settings = {"--temporal latent"} if model.uses_torch else set()  # the blend then loads nothing more
     is_heavy = model.generative or model.options.compile or not free_settings.issuperset(torch_settings(plan.options))
     if faces := model.options.faces:  # the memory is known only of the default restorer on a CPU

@@ -2,6 +2,7 @@
 
 from functools import lru_cache
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from image_core.device.installation import require_torch
 from image_core.models.download.faces import find_face_models
@@ -9,10 +10,12 @@ from image_core.options.upscale import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import Upscaler
 from osediff_video.shots.overrides import SceneOverrides
-from osediff_video.stages.faces.carry import Restorer
-from osediff_video.stages.faces.detection import Detector
-from osediff_video.stages.faces.stage import Faces
 from osediff_video.types import Source
+
+if TYPE_CHECKING:
+    from osediff_video.stages.faces.carry import Restorer
+    from osediff_video.stages.faces.detection import Detector
+    from osediff_video.stages.faces.stage import Faces
 
 LIKENESS_NOTE = "note: --faces invents detail, and can change a likeness; keep the original"
 
@@ -21,18 +24,22 @@ VIDEO_PIXELS = 1e6
 """The largest copy in which faces are sought."""
 
 
-def build_image_faces(model: Upscaler) -> Faces | None:
+def build_image_faces(model: Upscaler) -> "Faces | None":
     """Raises ModelNotFoundError or CheckpointError."""
     if not model.options.faces:
         return None
+    from osediff_video.stages.faces.stage import Faces
+
     return Faces(*load_models(model, IMAGE_PIXELS), lambda _: model.options.face_strength)
 
 
-def build_video_faces(scenes: SceneOverrides, source: Source) -> Faces | None:
+def build_video_faces(scenes: SceneOverrides, source: Source) -> "Faces | None":
     """Raises ModelNotFoundError or CheckpointError."""
     model = scenes.usual.upscaler
     if not model.options.faces:
         return None
+    from osediff_video.stages.faces.stage import Faces
+
     return Faces(
         *load_models(model, VIDEO_PIXELS),
         lambda frame: scenes.at(frame).upscaler.options.face_strength,
@@ -40,7 +47,9 @@ def build_video_faces(scenes: SceneOverrides, source: Source) -> Faces | None:
     )
 
 
-def load_models(model: Upscaler, max_pixels: float) -> tuple[Detector, Restorer]:
+def load_models(model: Upscaler, max_pixels: float) -> "tuple[Detector, Restorer]":
+    from osediff_video.stages.faces.detection import Detector
+
     detector_file, name = find_face_models(str(model.options.faces))
     detector = Detector(detector_file, max_pixels)
     modified_ns = Path(name).stat().st_mtime_ns if Path(name).exists() else 0
@@ -50,7 +59,7 @@ def load_models(model: Upscaler, max_pixels: float) -> tuple[Detector, Restorer]
 
 
 @lru_cache(1)
-def load_restorer(name: str, device: str, _modified_ns: int) -> Restorer:
+def load_restorer(name: str, device: str, _modified_ns: int) -> "Restorer":
     """Load a face model's file, or any upscaler to run at x1, such as sd21-face. Once for all files of a folder."""
     path = Path(name)
     if path.is_file() and path.suffix.lower() != ".onnx":

@@ -2,9 +2,7 @@
 
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Stage
-from osediff_video.stages.film.deflicker import Deflicker
-from osediff_video.stages.film.despot import Despot
-from osediff_video.stages.film.stabilize import TrackCamera
+from osediff_video.stages import optional
 from osediff_video.stages.per_scene import build_per_scene
 from osediff_video.types import VideoInfo
 
@@ -14,8 +12,8 @@ def build_film_repairs(scenes: SceneOverrides, info: VideoInfo) -> list[Stage]:
     rate = info.frame_rate
     aspect = float(info.sample_aspect_ratio)
     stages = [
-        build_per_scene(scenes, "stabilize", lambda options: TrackCamera(aspect, rate, options.max_zoom)),
-        build_per_scene(scenes, "deflicker", lambda _: Deflicker(rate)),
-        build_per_scene(scenes, "despot", lambda _: Despot(rate)),
+        build_per_scene(scenes, "stabilize", lambda options: optional.TrackCamera(aspect, rate, options.max_zoom)),
+        build_per_scene(scenes, "deflicker", lambda _: optional.Deflicker(rate)),
+        build_per_scene(scenes, "despot", lambda _: optional.Despot(rate)),
     ]
     return [stage for stage in stages if stage]

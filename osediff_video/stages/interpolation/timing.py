@@ -53,6 +53,13 @@ class Moment(NamedTuple):
 Placed = tuple[Step, Moment]
 
 
+def describe_pauses(frame_rate: Fraction) -> list[str]:
+    """Return a note if every frame at this rate is a pause."""
+    if 1 / frame_rate <= PAUSE_S[1]:
+        return []
+    return [f"interpolation repeats a frame that lasts over {PAUSE_S[1]:g} s, as a slide or a pause"]
+
+
 def count_bridged_frames(rate: Fraction) -> int:
     return int(np.clip(BRIDGED_S * rate, 2, MOST_BRIDGED))
 

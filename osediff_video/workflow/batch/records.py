@@ -11,7 +11,6 @@ from osediff_video.files.target import name_edited
 from osediff_video.job.ending import confirm_result, recognise
 from osediff_video.job.result_record import ResultRecord
 from osediff_video.job.result_store import find_record
-from osediff_video.run.image import is_image_finished
 from osediff_video.workflow.batch.task import MADE_EARLIER, Outcome, State, Task
 
 
@@ -41,6 +40,8 @@ class Records:
         record = find_record(task.target, [task.source]) if task.is_image else None  # a video's needs its plan
         if record is None:
             return None
+        from osediff_video.run.image import is_image_finished
+
         if is_image_finished(record, task.order, load(), task.as_published):
             return Earlier(task.target, MADE_EARLIER, record=record)
         return Earlier(task.target, "planned")

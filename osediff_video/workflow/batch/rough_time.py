@@ -30,7 +30,6 @@ from osediff_video.planning.method import resolve_temporal
 from osediff_video.planning.plan import VideoPlan
 from osediff_video.run.processes.layout import SERIAL, estimate_speedup
 from osediff_video.shots.overrides import choose_detail_every
-from osediff_video.stages.clips import plan_grid
 from osediff_video.stages.deinterlace import uses_network
 
 TRIAL_PX = 192
@@ -98,6 +97,8 @@ class Estimator:
 
     def _estimate_clips(self, plan: VideoPlan, model: ClipUpscaler, frames: int) -> float:
         """Return the seconds of the model for a video without scene changes."""
+        from osediff_video.stages.clips import plan_grid
+
         workload = predict_workload(plan, model)
         grid = plan_grid(model, workload, plan.options)
         clips = max(1, math.ceil((frames - grid.overlap) / grid.stride))

@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, suppress
 from dataclasses import replace
 from functools import partial
+from typing import TYPE_CHECKING
 
 from av import FFmpegError
 
@@ -18,8 +19,6 @@ from osediff_video.job.awake import staying_awake
 from osediff_video.options.parsing import parse_size
 from osediff_video.run.video import recall_result
 from osediff_video.workflow.batch.hours import TimeIsUpError, parse_hours
-from osediff_video.workflow.batch.images import ImageWork
-from osediff_video.workflow.batch.library import look
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.on_done import run_on_done
@@ -28,6 +27,9 @@ from osediff_video.workflow.batch.records import Records, describe_replacement
 from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
 from osediff_video.workflow.batch.verdicts import Verdicts
 from osediff_video.workflow.batch.videos import VideoWork, judge_result
+
+if TYPE_CHECKING:
+    from osediff_video.workflow.batch.images import ImageWork
 
 FILE_ERRORS = OseDiffError, OSError, MemoryError, FFmpegError
 """What one file can cause, without consequence for the others."""
@@ -188,6 +190,8 @@ class Runner:
     def _check(self, task: Task, confirms: bool) -> Outcome:
         reason = task.skip
         if self.only_below and not (reason or task.is_image):
+            from osediff_video.workflow.batch.library import look
+
             reason = look(task.source, self.only_below)[1] or ""
         if reason:
             return Outcome(task, "skipped", reason)
@@ -212,7 +216,9 @@ class Runner:
         check_task(task)
         return Outcome(task, "planned", describe_replacement(earlier))
 
-    def _prepare_image(self, task: Task) -> ImageWork:
+    def _prepare_image(self, task: Task) -> "ImageWork":
+        from osediff_video.workflow.batch.images import ImageWork
+
         return ImageWork(task, self.models, self.verdicts, self.records, self.listener)
 
     def _prepare_video(self, task: Task) -> VideoWork:

@@ -18,7 +18,6 @@ from osediff_video.planning.plan import VideoPlan, deciding_factor, plan_opened
 from osediff_video.planning.room import check_file_size
 from osediff_video.planning.rough_size import estimate_sequence, estimate_video_bytes
 from osediff_video.run.video import Result, find_finished, run_video
-from osediff_video.stages.clips import describe_clips
 from osediff_video.types.progress import Progress
 from osediff_video.workflow.batch.hours import Hours
 from osediff_video.workflow.batch.listener import Listener
@@ -41,6 +40,8 @@ class VideoWork:
     hours: Hours | None
 
     def plan(self, estimate: bool, opened: Opened | None) -> Outcome:
+        from osediff_video.stages.clips import describe_clips
+
         order = self.task.order
         if opened is None:
             plan, earlier = plan_run(order, self.task.creates_folder, thorough=False)

@@ -101,7 +101,7 @@ def general(source: str, target: str, size: Size, device: str, x264: Options) ->
 
 def plain(source: str, target: str, model: str = "lite", scale: float = 4) -> int:
     """Upscale with a model of ours in torch, one frame after another on all cores, without blend or workers."""
-    from osediff_video.api import load_upscaler
+    from osediff_video.api.model import load_upscaler
 
     upscaler = load_upscaler(model, UpscaleOptions(scale), engine="torch")
     return loop(Path(source), Path(target), lambda image: upscaler([image])[0])

@@ -14,7 +14,7 @@ from image_core.images import ImageArray
 from image_core.kernel.choice import find_kernel
 from image_core.options.upscale import Engine
 from image_core.upscalers.interface import Upscaler
-from osediff_video.api import load_upscaler
+from osediff_video.api.model import load_upscaler
 from osediff_video.workflow.bench.clip import picture
 
 

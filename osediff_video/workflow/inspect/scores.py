@@ -20,7 +20,7 @@ from osediff_video.options.video import VideoOptions
 from osediff_video.prefetch import parallel_map
 from osediff_video.shots.cuts import mark_cuts
 from osediff_video.sources.albums import is_album
-from osediff_video.sources.folder import list_frames
+from osediff_video.sources.frame_list import list_frames
 from osediff_video.sources.open import open_source
 from osediff_video.types import Frame
 

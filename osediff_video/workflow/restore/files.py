@@ -16,8 +16,8 @@ from osediff_video.files.suffixes import HEIC_IMAGES, IMAGES, WRITABLE_IMAGES
 from osediff_video.files.target import add_number, shorten_name
 from osediff_video.job.ending import is_made
 from osediff_video.sources.animation import is_animated_image
-from osediff_video.sources.folder import natural_order
 from osediff_video.sources.frame_headers import read_header
+from osediff_video.sources.frame_list import natural_order
 from osediff_video.sources.kinds import MORE_IMAGES, kind_of, list_visible, read_head, without_litter
 from osediff_video.workflow.batch.restore_item import Kind, RestoreItem
 from osediff_video.workflow.batch.walk import Found, walk

@@ -17,7 +17,7 @@ from osediff_video.job.result_store import REPORT_FOLDER, locate_part
 from osediff_video.options.control_wording import UNUSED_CRF, name_controls
 from osediff_video.options.model_labels import label_model
 from osediff_video.options.quoting import join_arguments
-from osediff_video.sources.folder import natural_order
+from osediff_video.sources.frame_list import natural_order
 from osediff_video.workflow.batch.restore_item import RestoreItem
 from osediff_video.workflow.restore.matching import find_root, follow_results
 from osediff_video.workflow.restore.pictures import BROWSER_IMAGES

@@ -11,7 +11,7 @@ import torch
 from image_core.engines.compiled import Compilation, CompiledPart, compile_networks
 from image_core.errors import ModelNotFoundError
 from image_core.options.upscale import UpscaleOptions
-from osediff_video.api import load_upscaler
+from osediff_video.api.model import load_upscaler
 from tests.support.tiny_lite import random_generator, sample_images, upscaler
 
 PROGRAM = """
