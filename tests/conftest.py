@@ -5,6 +5,7 @@ What takes seconds to import is imported where it is needed: pytest's first proc
 
 import gc
 import os
+import signal
 import sys
 from importlib.util import find_spec
 from pathlib import Path
@@ -17,12 +18,14 @@ os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
 os.environ.setdefault("OPENCV_FOR_THREADS_NUM", "1")
 if os.environ.pop("PYTHONDONTWRITEBYTECODE", None):  # else each process compiles the package and the tests anew
     sys.dont_write_bytecode = False
-
 import pytest
 
 SHARED = Path(__file__).parent.parent.parent / "shared"
 
 os.environ.setdefault("WAKEPY_FAKE_SUCCESS", "1")  # a long test asks nothing of the desktop
+
+# a background job of a shell ignores Ctrl-C, and so would the servers that tests stop with it
+signal.signal(signal.SIGINT, signal.default_int_handler)
 
 pytest_plugins = ["tests.support.suites"]
 
