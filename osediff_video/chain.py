@@ -36,7 +36,6 @@ from osediff_video.stage import Stage
 from osediff_video.stages import optional
 from osediff_video.stages.deinterlace import Deinterlace, uses_network
 from osediff_video.stages.faces.build import build_image_faces, build_video_faces
-from osediff_video.stages.film.build import build_film_repairs
 from osediff_video.stages.guard.stage import Guard
 from osediff_video.stages.motion import Motion
 from osediff_video.stages.pace import Pace
@@ -49,6 +48,7 @@ from osediff_video.stages.temporal.carry import Carry
 from osediff_video.stages.upscale.anchors import Anchors
 from osediff_video.stages.upscale.overlap import add_overlap
 from osediff_video.stages.upscale.stage import Detail
+from osediff_video.types import VideoInfo
 
 
 def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts | None = None) -> list[Stage]:
@@ -109,6 +109,18 @@ def build_corrections(plan: VideoPlan, scenes: SceneOverrides) -> list[Stage]:
         build_chroma_shift(plan, scenes.usual.upscaler.report),
         optional.RestoreColor() if scenes.restores_color else None,
         optional.Correct(scenes) if scenes.corrects_picture else None,
+    ]
+    return [stage for stage in stages if stage]
+
+
+def build_film_repairs(scenes: SceneOverrides, info: VideoInfo) -> list[Stage]:
+    """Return the stages between `Motion` and the model. They need `Pictures` before them."""
+    rate = info.frame_rate
+    aspect = float(info.sample_aspect_ratio)
+    stages = [
+        build_per_scene(scenes, "stabilize", lambda options: optional.TrackCamera(aspect, rate, options.max_zoom)),
+        build_per_scene(scenes, "deflicker", lambda _: optional.Deflicker(rate)),
+        build_per_scene(scenes, "despot", lambda _: optional.Despot(rate)),
     ]
     return [stage for stage in stages if stage]
 

@@ -3,7 +3,7 @@
 import copy
 import functools
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from image_core.device.installation import is_small
 from image_core.kernel.binding import Binding
@@ -19,7 +19,7 @@ def load_binding[B: Binding](kind: type[B], report: Callable[[str], None]) -> B 
     try:
         if kernel is None:
             raise OSError("none was built for this CPU")
-        library = copy.copy(open_checked(kind, kernel))
+        library = cast(B, copy.copy(open_checked(cast(type, kind), kernel)))
     except (OSError, AttributeError, ArithmeticError) as error:
         report(f"the kernel's library cannot be used ({error}), so torch is used, which is slower; reinstall to fix it")
         return None
@@ -27,7 +27,7 @@ def load_binding[B: Binding](kind: type[B], report: Callable[[str], None]) -> B 
 
 
 @functools.cache
-def open_checked[B: Binding](kind: type[B], kernel: Kernel) -> B:
+def open_checked(kind: type[Binding], kernel: Kernel) -> Binding:
     library = kind(kernel)
     library.check()
     return library

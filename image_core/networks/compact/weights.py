@@ -70,7 +70,7 @@ def read_estimator(bundle: Bundle) -> DamageEstimator:
     path = bundle.file(ESTIMATOR_FILE.name)
     is_bundled = bundle.config.files.get(path.name) in BUNDLED_ESTIMATORS
     read = partial(read_arrays, ESTIMATOR_FILE if is_bundled else path, with_biases(WEIGHTS))
-    return DamageEstimator(reuse((stamp_bundle(bundle), ESTIMATOR), read))
+    return DamageEstimator(reuse((None if is_bundled else stamp_bundle(bundle), ESTIMATOR), read))
 
 
 def with_biases(layers: Mapping[str, tuple[int, ...]]) -> dict[str, tuple[int, ...]]:
