@@ -43,16 +43,16 @@ CHAINS: dict[str, tuple[str, float, dict[str, Any], dict[str, Any]]] = {
 }
 
 
-def write_source(path: Path) -> None:
+def write_source(path: Path, height: int = HEIGHT, width: int = WIDTH) -> None:
     draw = np.random.default_rng(0)
     with av.open(path, "w") as container:
-        stream = container.add_stream("ffv1", 6, width=WIDTH, height=HEIGHT, pix_fmt="yuv420p")
+        stream = container.add_stream("ffv1", 6, width=width, height=height, pix_fmt="yuv420p")
         for number in range(60):
             if number in (0, 18, 28):
                 blocks = draw.integers(20, 235, (16, 24, 3), np.uint8)
                 scene = cv2.GaussianBlur(blocks.repeat(12, 0).repeat(12, 1), (0, 0), 1.2)
             shift = min(number, 46) + max(0, number - 49)
-            image = cv2.resize(scene[: 2 * HEIGHT, shift : shift + 2 * WIDTH], (WIDTH, HEIGHT), None, 0, 0, 3)
+            image = cv2.resize(scene[: 2 * height, shift : shift + 2 * width], (width, height), None, 0, 0, 3)
             noisy = image + draw.normal(0, 12 if 18 <= number < 28 else 0, image.shape)
             container.mux(stream.encode(av.VideoFrame.from_ndarray(noisy.clip(0, 255).astype(np.uint8))))
         container.mux(stream.encode())

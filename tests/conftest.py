@@ -30,8 +30,9 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 pytest_plugins = ["tests.support.suites"]
 
 
-def pytest_collection_finish():
+def pytest_collection_finish(session):
     gc.freeze()  # else every full collection walks through the libraries and all tests, for a second
+    session.config.add_cleanup(gc.unfreeze)  # or nanobind reports leaks
     gc.freeze = gc.unfreeze = lambda: None  # each command would undo it
 
 

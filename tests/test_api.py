@@ -59,6 +59,7 @@ def test_functions_stay_functions_whatever_was_imported_before():
     assert outcome.stdout.strip() == "True"
 
 
+@pytest.mark.slow
 def test_a_video_by_str_beside_its_source(tmp_path, lite):
     source = write_video(tmp_path / "in.mp4", TIMES)
     seen = []
@@ -67,6 +68,7 @@ def test_a_video_by_str_beside_its_source(tmp_path, lite):
     assert result.frames == seen[-1].frames == len(read_times(source))
 
 
+@pytest.mark.slow
 def test_an_array_gives_an_array_and_a_file_a_file(tmp_path, lite):
     for dtype in (np.uint8, np.uint16):
         image = sample_image(0, 16, 24, dtype)
@@ -79,6 +81,7 @@ def test_an_array_gives_an_array_and_a_file_a_file(tmp_path, lite):
     assert upscale_image(np.zeros((16, 24, 3), np.uint8), model=lite, scale=3).shape == (48, 72, 3)
 
 
+@pytest.mark.slow
 def test_frames_come_as_a_video_would(tmp_path, lite):
     images = [sample_image(n, 24, 32) for n in range(12)]
     results = upscale_frames(iter(images), model=lite)
@@ -143,6 +146,7 @@ def test_a_frame_unlike_the_first_is_named():
         list(upscale_frames(frames, model=PlainResize(2.0), video=VideoOptions(temporal="off")))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("grey", [np.zeros((32, 32), np.uint8), np.arange(1024, dtype=np.uint16).reshape(32, 32) * 60])
 def test_a_loaded_model_and_upscale_image_agree_on_a_grey_image(grey):
     upscaler = osediff_video.load_upscaler("lite-faithful", osediff_video.UpscaleOptions(scale=2, strength=0.8))
@@ -163,6 +167,7 @@ def test_frames_from_a_reused_buffer_stay_apart():
     assert [frame[0, 0, 0] for frame in results] == list(range(0, 240, 20))
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_videos_and_frames_take_a_size(tmp_path):
     source = write_video(tmp_path / "in.mp4", [0, 512], size=(16, 24))

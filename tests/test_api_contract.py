@@ -89,6 +89,7 @@ def test_an_excluded_bound_is_named_as_such():
         VideoOptions(temporal_strength=1)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.usefixtures("sources")
 def test_numbers_and_paths_are_taken_as_annotated():
@@ -126,6 +127,7 @@ STOPPED = {
 }
 
 
+@pytest.mark.ci_cases("preview")
 @pytest.mark.integration
 @pytest.mark.usefixtures("sources")
 @pytest.mark.parametrize("call", STOPPED.values(), ids=STOPPED)

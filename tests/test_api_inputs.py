@@ -127,6 +127,7 @@ def test_the_scale_is_the_models_unless_it_is_set(arguments, width):
     assert upscale_image(RGB, **{"model": "fast"} | arguments).shape[1] == width
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_every_function_takes_the_models_scale(clip):
     arguments = {"model": "fast", "options": UpscaleOptions(denoise=0.3)}
@@ -181,6 +182,7 @@ def test_upscale_takes_a_single_image_as_upscale_image_does(model):
     assert upscale("in.png", "other.png", model=model, video=VideoOptions(rotate=90)).already_finished
 
 
+@pytest.mark.ci_cases("web---model none --size 96 --end 0.05-arguments3")
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("preset", "words", "arguments"),
@@ -200,6 +202,7 @@ def test_a_preset_makes_the_result_of_the_command(clip, preset, words, arguments
     assert "finished by an earlier run" in output
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_preset_applies_to_a_loaded_model(clip, model):
     Path("own.toml").write_text("[image]\ndenoise = 0.5")
@@ -242,6 +245,7 @@ def test_the_folder_of_a_dvd_keeps_its_own_advice():
         upscale("VIDEO_TS", "out.mp4")
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize(("images", "clips"), [([RGB] * 3, 1), ([RGB, 255 - RGB], 0)])
 def test_frames_beside_a_video_are_still_a_sequence(images, clips):

@@ -95,6 +95,7 @@ def test_other_tensors_are_refused_with_what_is_expected(model, held, words):
         model(held)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_tensors_with_their_channels_last_come_back_so(model):
     batch = TENSORS / 255
@@ -105,6 +106,7 @@ def test_tensors_with_their_channels_last_come_back_so(model):
     assert upscale_image(torch.rand(3, 24, 3), model=model).shape == (3, 48, 6)  # either is possible
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_tensors_of_frames_give_the_pixels_of_arrays(model):
     expected = torch.from_numpy(np.stack(list(upscale_frames(ARRAYS, model=model)))).permute(0, 3, 1, 2)
@@ -137,6 +139,7 @@ def test_the_result_of_a_cuda_tensor_never_visits_the_host(device, names):
         assert found["largest_download"] < 0.25, case  # of one plane of the result, which is what x2 would have
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_manuals_example_reads_and_writes_with_torchcodec(tmp_path, monkeypatch):
     decoders = pytest.importorskip("torchcodec.decoders")
@@ -231,6 +234,7 @@ def test_float_frames_of_pyav_stay_floats(model):
     ] * 3
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_an_interpolated_batch_holds_the_results_of_its_own_frames():
     batches = upscale_frames([TENSORS, TENSORS[:1], TENSORS[1:]], model="none", video=VideoOptions(interpolate="2x"))
@@ -294,6 +298,7 @@ def test_the_lost_frames_of_an_animation_are_named_and_refused_by_strict(model, 
             upscale_image(source, model=model, strict=True)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_pipeline_is_a_model_with_its_present_weights(tmp_path):
     pipe = OSEDiffPipeline.from_pretrained("lite")

@@ -47,7 +47,7 @@ def measure_delay(frames, **arguments):
     return max(delays)
 
 
-@pytest.mark.pairwise
+@pytest.mark.ci_cases("lite-x2-8")
 @pytest.mark.parametrize("bound", [0, 1, 2, 8])
 @pytest.mark.parametrize("name", [*BUNDLED[::2], *(pytest.param(one, marks=pytest.mark.slow) for one in BUNDLED[1::2])])
 def test_results_are_never_further_behind_than_the_bound_while_the_source_waits(name, bound):
@@ -108,6 +108,7 @@ def test_colours_are_restored_within_the_bound():
     assert measure_delay(make_pan(8), model="none", options=UpscaleOptions(1, restore_color=1), max_delay_frames=5) == 5
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["lite-x2", pytest.param("lite", marks=pytest.mark.slow)])
 def test_a_generous_bound_gives_the_frames_of_no_bound(name):
     frames = make_pan(12)
@@ -116,6 +117,7 @@ def test_a_generous_bound_gives_the_frames_of_no_bound(name):
     assert np.array_equal(list(bounded), list(upscale_frames(frames, model=model)))
 
 
+@pytest.mark.slow
 def test_noise_is_removed_without_any_delay():
     size = 128, 160
     noisy = make_pan(10, 12, size)
@@ -129,6 +131,7 @@ def test_noise_is_removed_without_any_delay():
     assert measure_error() < 0.6 * measure_error(options=UpscaleOptions(2, denoise=0, deblur=0, dehalo=0, deblock=0))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bound", [None, 2])
 @pytest.mark.parametrize("error", [ConnectionError("dropped"), None])
 def test_all_received_frames_come_out_before_the_error_of_the_source(bound, error):
@@ -167,6 +170,7 @@ def test_closing_does_not_wait_for_a_source_that_stalls(monkeypatch):
     is_over.set()
 
 
+@pytest.mark.slow
 def test_a_bounded_source_is_read_in_the_callers_thread_and_not_after_close():
     threads = []
 

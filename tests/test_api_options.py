@@ -172,6 +172,23 @@ def test_every_field_is_an_option():
     assert FIRST_TRIALS.keys() == SPECS.keys()
 
 
+@pytest.mark.ci_cases(
+    "prompt",
+    "negative_prompt",
+    "guidance",
+    "lora_scale",
+    "compile",
+    "tiny_decoder",
+    "prompt_mode",
+    "restore_color",
+    "draws",
+    "seed",
+    "pipe_format",
+    "realtime",
+    "latency_s",
+    "detail_every",
+    "pix_fmt",
+)
 @pytest.mark.parametrize("name", SPECS)
 def test_an_option_takes_effect_or_raises(name, folder, monkeypatch):
     monkeypatch.chdir(folder)

@@ -80,6 +80,7 @@ def test_a_model_saved_into_new_folders_is_copied_from_another_directory(monkeyp
     assert np.array_equal(copy.deepcopy(model)(IMAGE), model(IMAGE))
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_preset_applies_to_images_and_frames():
     Path("own.toml").write_text('model = "fast"\n[image]\ndenoise = 0.5\n[video]\ntemporal = "off"\ncrop = "auto"')
@@ -144,6 +145,7 @@ def test_a_model_can_be_pickled_and_copied(name):
         assert np.array_equal(other(IMAGE), expected)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_spawned_workers_get_the_model():
     model = load_upscaler("lite-x2", report=lambda _: None)
@@ -152,6 +154,7 @@ def test_spawned_workers_get_the_model():
     assert torch.equal(batch[1], model(tensors[0]))
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_job_logs_its_plan_and_its_notes_and_its_result_names_model_and_size(caplog):
     source = write_video(Path("in.mkv"), [0, 512], sound_from=Fraction(0), size=(16, 24))
@@ -182,6 +185,7 @@ def test_the_messages_of_a_call_reach_its_own_report():
     assert own and not shared
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_example_serves_several_threads_at_once():
     from examples.server import MODEL, Handler

@@ -52,6 +52,7 @@ def source(tmp_path):
     return str(write_video(tmp_path / "in.mp4", [0, 512]))
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_file_goes_through_as_it_is(tmp_path, monkeypatch, command, source):
     words = command()

@@ -118,6 +118,7 @@ def test_ours_are_replaced_and_others_move_aside():
     assert "a (edited).fr.srt" in str(notes)
 
 
+@pytest.mark.slow
 @integration
 @pytest.mark.usefixtures("film")
 def test_ours_are_known_after_the_result_is_deleted_and_those_of_a_copy_stay():
@@ -130,6 +131,7 @@ def test_ours_are_known_after_the_result_is_deleted_and_those_of_a_copy_stay():
     assert read_subtitles() == {"a.srt": SRT, "b.srt": SRT}
 
 
+@pytest.mark.slow
 @integration
 @pytest.mark.usefixtures("film")
 def test_a_repeat_takes_corrected_subtitles_but_keeps_edited_ones():
@@ -143,6 +145,7 @@ def test_a_repeat_takes_corrected_subtitles_but_keeps_edited_ones():
     assert read_subtitles() == {"a.srt": SHIFTED, "a.de.srt": "edited"}
 
 
+@pytest.mark.slow
 @integration
 @pytest.mark.skipif(sys.platform == "win32", reason="it has no such modes")
 @pytest.mark.usefixtures("film")
@@ -153,6 +156,7 @@ def test_an_unchanged_companion_becomes_as_private_as_its_result():
     assert Path("out/a.srt").stat().st_mode & 0o077 == 0
 
 
+@pytest.mark.slow
 @integration
 @pytest.mark.usefixtures("film")
 def test_a_folder_leaves_out_a_result_that_lies_beside_its_source():
@@ -162,6 +166,7 @@ def test_a_folder_leaves_out_a_result_that_lies_beside_its_source():
     assert [path.name for path in Path("all").glob("*.mkv")] == ["Film_x2.mkv"]
 
 
+@pytest.mark.slow
 @integration
 @pytest.mark.usefixtures("film")
 def test_an_edited_result_takes_its_companions_aside():
@@ -171,6 +176,7 @@ def test_an_edited_result_takes_its_companions_aside():
     assert read_subtitles() == {"a (edited).srt": SHIFTED, "a.srt": SRT}
 
 
+@pytest.mark.slow
 @integration
 @pytest.mark.usefixtures("film")
 @pytest.mark.parametrize(
@@ -194,6 +200,7 @@ def test_the_companions_of_the_source_are_never_touched(target, trimmed, whole):
     assert read_subtitles(".") == before | whole
 
 
+@pytest.mark.slow
 @integration
 @pytest.mark.usefixtures("film")
 @pytest.mark.parametrize("source", ["Film.mkv", "Other.mkv"])
@@ -205,6 +212,7 @@ def test_an_original_is_not_taken_for_its_copy_when_the_result_has_moved_beside_
     assert read_subtitles(".") == {"Film.srt": SRT}
 
 
+@pytest.mark.slow
 @integration
 @pytest.mark.usefixtures("film")
 def test_what_was_written_under_the_name_of_the_source_is_not_taken_for_its_companion():
@@ -244,6 +252,7 @@ def test_what_cannot_follow_a_trim_is_named_and_with_strict_refused():
     assert {path.name for path in Path("out").glob("a.*") if path.is_file()} == {"a.mp4", "a.srt"}
 
 
+@pytest.mark.slow
 @integration
 @pytest.mark.usefixtures("film")
 def test_an_assembled_result_gets_them_and_a_preview_does_not():

@@ -64,6 +64,7 @@ def add_subtitles(codec, data, language="eng", is_default=False):
     return add
 
 
+@pytest.mark.slow
 def test_the_subtitles_of_a_disc_lie_beside_an_mp4_once():
     english, french = (add_subtitles("pgssub", pgs_packet(10, y), name) for y, name in ((10, "eng"), (20, "fra")))
     Path("Films").mkdir()
@@ -77,6 +78,7 @@ def test_the_subtitles_of_a_disc_lie_beside_an_mp4_once():
     assert {time_s for time_s, _ in found} == {Fraction(2, 5)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("target", ["out.gif", "out/%03d.png"])
 def test_a_gif_and_frames_get_their_audio_beside_them(target):
     tones = Tone(language="eng"), Tone(1320, "ac3", language="deu")
@@ -84,11 +86,13 @@ def test_a_gif_and_frames_get_their_audio_beside_them(target):
     assert [hear(Path(f"out.{language}.mka"), 0.5) for language in ("eng", "deu")] == [[880], [1320]]
 
 
+@pytest.mark.slow
 def test_text_subtitles_lie_beside_a_transport_stream():
     upscale(remux("a.mkv", add_subtitles("subrip", b"Hello")), "out.ts", **PLAIN)
     assert "00:00:00,400 --> 00:00:00,800\nHello" in Path("out.eng.srt").read_text()
 
 
+@pytest.mark.slow
 def test_closed_captions_lie_beside_a_codec_without_them(shared):
     source = shared / "cases/closed_captions.ts"
     upscale(source, "out.mkv", encoding=Encoding(codec="ffv1"), **PLAIN)
@@ -105,6 +109,7 @@ def test_audio_that_cannot_be_kept_fails_before_the_work_until_that_is_accepted(
     assert upscale(source, video=VideoOptions(allow_damaged=True), **PLAIN).frames == 25
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_default", [False, True])
 def test_subtitles_stay_on_or_off(is_default):
     source = remux("a.mkv", add_subtitles("subrip", b"Hello", is_default=is_default))
@@ -125,6 +130,7 @@ def write_sphere(mapping, stereo_mode):
     return Path("sphere.mp4")
 
 
+@pytest.mark.ci_cases("mapping0-1", "mapping1-0")
 @pytest.mark.parametrize("stereo_mode", [0, 1])
 @pytest.mark.parametrize("mapping", [Box(b"equi", bytes(12) + (1 << 30).to_bytes(4) * 2), Box(b"cbmp", bytes(12))])
 def test_a_projection_passes_through_every_container_that_has_one(mapping, stereo_mode):
@@ -182,6 +188,7 @@ def write_animation(name, durations, images=None):
     return Path(name)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "beside"), [("a.png", "mkv"), ("a.webp", "mkv"), ("a.gif", "gif")])
 def test_an_animation_keeps_its_frames_in_every_command(name, beside):
     source = write_animation(name, [100] * 3)
@@ -211,6 +218,7 @@ def test_a_gif_plays_as_in_a_browser(delays, shown):
         assert container.duration == 1000 * sum(shown)
 
 
+@pytest.mark.slow
 def test_each_scene_of_a_gif_gets_its_own_colours():
     rng = np.random.default_rng(0)
     scenes = [

@@ -162,6 +162,7 @@ def test_every_metric_is_defined_on_the_page_and_nothing_else_is():
     assert defined == {*DEFINITIONS, *VIDEO_DEFINITIONS, *PAPER}
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_events_of_a_job_have_the_fields_that_the_page_lists(tmp_path):
     source = write_video(tmp_path / "in.mp4", [512 * n for n in range(5)], size=(16, 24))

@@ -34,6 +34,7 @@ def test_pictures_are_small():
     assert sum(sizes) < 6_000_000
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_first_command_halves_the_squared_error_of_its_sample(tmp_path):
     command, name, *options = next(commands_of(read(ROOT / "README.md")))

@@ -181,6 +181,7 @@ def here(tmp_path, monkeypatch):
     return tmp_path
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("block", [block for _, block in TOML], ids=[name for name, _ in TOML])
 def test_toml_of_the_pages_makes_a_video(block, here):

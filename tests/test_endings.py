@@ -63,6 +63,7 @@ def zero_the_middle(data):
     return data[:third] + bytes(third) + data[2 * third :]
 
 
+@pytest.mark.slow
 def test_a_whole_result_is_finished_also_after_its_source_is_touched(make, target):
     assert make()
     made = identify(target)
@@ -73,7 +74,7 @@ def test_a_whole_result_is_finished_also_after_its_source_is_touched(make, targe
     assert list_output() == {target.name}
 
 
-@pytest.mark.sample(5)
+@pytest.mark.ci_cases("restore-zero_the_middle")
 @pytest.mark.parametrize("damage", [cut_off, zero_the_middle])
 def test_a_damaged_source_fails_until_that_is_accepted_or_the_source_is_whole(make, target, damage):
     whole = SOURCE.read_bytes()
@@ -92,6 +93,7 @@ def test_a_damaged_source_fails_until_that_is_accepted_or_the_source_is_whole(ma
     assert len(read_times(target)) == FRAMES and list_output() == {target.name}
 
 
+@pytest.mark.ci_cases("upscale")
 def test_a_partial_source_never_replaces_a_whole_result(name, make, target):
     assert make()
     made = identify(target)
@@ -102,6 +104,7 @@ def test_a_partial_source_never_replaces_a_whole_result(name, make, target):
     assert identify(target) == made
 
 
+@pytest.mark.ci_cases("restore", "web UI")
 def test_another_recording_of_the_same_name_replaces_no_partial_result(make, target):
     SOURCE.write_bytes(cut_off(SOURCE.read_bytes()))
     assert not make()
@@ -111,8 +114,8 @@ def test_another_recording_of_the_same_name_replaces_no_partial_result(make, tar
     assert identify(target) == made
 
 
+@pytest.mark.ci_cases("upscale")
 @pytest.mark.skipif(sys.platform != "linux", reason="forks")
-@pytest.mark.sample(2)
 def test_a_job_that_is_killed_at_any_rename_ends_with_the_next_run(name, make, target, tmp_path, monkeypatch):
     if name == "workers":
         pytest.skip("a killed driver leaves its local cluster running")
@@ -130,6 +133,7 @@ def test_a_job_that_is_killed_at_any_rename_ends_with_the_next_run(name, make, t
         assert not list(Path().rglob(".osediff-*")), folder.name
 
 
+@pytest.mark.slow
 def test_an_output_that_fails_verification_gets_no_final_name_and_keeps_its_segments(make, target, monkeypatch):
     with monkeypatch.context() as patch:
         patch.setattr(finalize, "tag_differences", lambda *_: ["the colours differ"])
@@ -140,6 +144,7 @@ def test_an_output_that_fails_verification_gets_no_final_name_and_keeps_its_segm
     assert list_output() == {target.name}
 
 
+@pytest.mark.slow
 def test_companions_follow_a_new_and_a_finished_result(make, target):
     for ending in (".en.srt", ".ger.mka"):
         SOURCE.with_suffix(ending).write_text(ending)
@@ -147,6 +152,7 @@ def test_companions_follow_a_new_and_a_finished_result(make, target):
         assert target.with_suffix(ending).read_text() == ending
 
 
+@pytest.mark.ci_cases("watch")
 def test_a_foreign_file_stays_or_moves_aside(name, make, target):
     target.write_bytes(b"somebody's work")
     assert not make()
@@ -156,7 +162,7 @@ def test_a_foreign_file_stays_or_moves_aside(name, make, target):
         assert target.with_stem(f"{target.stem} (edited)").read_bytes() == b"somebody's work"
 
 
-@pytest.mark.sample(5)
+@pytest.mark.ci_cases("restore-False")
 @pytest.mark.parametrize("is_put_back", [True, False])
 def test_no_result_mixes_two_versions_of_a_source(make, target, is_put_back, monkeypatch, tmp_path):
     original = SOURCE.read_bytes()

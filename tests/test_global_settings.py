@@ -27,6 +27,7 @@ def run_python(*arguments):
     return done
 
 
+@pytest.mark.slow
 def test_importing_any_module_changes_no_setting():
     found = json.loads(run_python("-m", "tests.support.import_effects").stdout)
     assert found["changes"] == {}
@@ -34,11 +35,13 @@ def test_importing_any_module_changes_no_setting():
     assert "onnxruntime" not in found["modules"]  # only `import_runtime` turns its telemetry off
 
 
+@pytest.mark.slow
 def test_a_command_asks_for_huge_pages_and_lifts_pillows_limit():
     code = f"import atexit; atexit.register(exec, {PRINT_SETTINGS!r}, {{}}); from cli.__main__ import run; run()"
     assert run_python("-c", code, "presets", "list").stderr.split() == ["1", "None", "False"]
 
 
+@pytest.mark.slow
 def test_a_worker_process_does_so_before_its_first_message():
     stop = f"{PRINT_SETTINGS}\nos._exit(0)"
     code = (

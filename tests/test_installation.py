@@ -33,6 +33,7 @@ def install(folder, name, version, code):
         (folder / f"{name}-{version}.dist-info" / "METADATA").write_text(text)
 
 
+@pytest.mark.ci_cases("av-17.0.0--av 17.0.0 is installed")
 @pytest.mark.parametrize(
     ("name", "version", "code", "found"),
     [
@@ -72,6 +73,7 @@ def write_wheel(folder, version):
     return path
 
 
+@pytest.mark.slow
 def test_a_damaged_library_is_installed_anew(tmp_path, monkeypatch):
     """The advice is followed in an empty environment: it repairs that version, and touches nothing else."""
     pip = pytest.importorskip("pip")
@@ -109,6 +111,7 @@ def test_a_python_with_spaces_in_its_path_is_quoted(monkeypatch):
     assert "/My Programs/python" in shlex.split(pip_install("av"))
 
 
+@pytest.mark.slow
 def test_nothing_installs_this_project_by_its_name():
     """It is on no package index: the name would find nothing, or somebody else's package."""
     root, this = Path(__file__).parents[1], Path(__file__)

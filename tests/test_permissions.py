@@ -170,6 +170,7 @@ def test_on_windows_the_private_job_folder_of_an_earlier_release_is_opened(out, 
     assert resets == [out / "clip.mp4.osediff"]
 
 
+@pytest.mark.slow
 def test_on_windows_a_linked_download_loses_the_acl_of_the_cache(tmp_path, out, resets, request):
     pull_linked_bundle(tmp_path, out, request.getfixturevalue)
     assert [path.parent for path in resets] == [out]
@@ -180,6 +181,7 @@ def read_permissions(path):
     return stat.filemode(path.stat().st_mode), path.stat().st_gid, acls
 
 
+@pytest.mark.ci_cases("make_frames", "make_image", "mix_bundles", "pull_faces", "write_demo_base")
 @pytest.mark.parametrize("write", WRITERS)
 def test_results_inherit_the_group_and_the_acl_of_their_folder(write, tmp_path, out, request):
     try:

@@ -137,17 +137,17 @@ COMMANDS_OF_MODELS = {
 """What took a model in 0.8.0 to 0.10.0, and what it writes. `still` took only those with a latent."""
 
 WITH_STILL = ("none", "cascade", "lite", "stable-diffusion", "dual-lora")
-ALWAYS = "restore in.mkv in.png -o out --scale 2"
 
 
 def list_model_commands():
     for kind in KIND_NAMES:
         for line in COMMANDS_OF_MODELS:
             if kind in WITH_STILL or not line.startswith("still"):
-                is_quick = line == ALWAYS and kind in ("none", "community", "distilled")
-                yield pytest.param(kind, line, marks=pytest.mark.integration if is_quick else pytest.mark.slow)
+                yield kind, line
 
 
+@pytest.mark.ci_cases("distilled-restore in.mkv in.png -o out --scale 2")
+@pytest.mark.integration
 @pytest.mark.parametrize(("kind", "line"), list(list_model_commands()))
 def test_every_kind_of_model_runs_through_every_command(kind, line, models, tmp_path, monkeypatch):  # noqa: F811
     (tmp_path / "here").mkdir()

@@ -59,6 +59,7 @@ class Add(Stage):
             yield frame.with_values(frame.values / 2 + Add.amount / 255)
 
 
+@pytest.mark.slow
 def test_a_job_with_an_own_stage_replaces_its_own_result_but_no_edited_one(monkeypatch):
     def make():
         assert not upscale(SOURCE, "a.mkv", model="none", scale=1, stages=[Add()]).already_finished
@@ -82,6 +83,7 @@ def test_an_image_with_an_own_stage_is_made_again(monkeypatch):
     assert make() > before + 50
 
 
+@pytest.mark.slow
 def test_finished_items_say_what_was_chosen():
     write_photo()
     made, again = (restore("Family", "out", model="none", settings={"scale": 1}).items for _ in range(2))
@@ -92,6 +94,7 @@ def test_finished_items_say_what_was_chosen():
         assert second.settings == json.loads(json.dumps(dict(first.settings), default=str))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("make", [by_upscale, by_restore, by_python])
 def test_a_source_with_a_new_date_is_hashed_once(make, monkeypatch):
     assert make()
@@ -105,6 +108,7 @@ def test_a_source_with_a_new_date_is_hashed_once(make, monkeypatch):
     assert hashed.count(SOURCE.name) == 1
 
 
+@pytest.mark.slow
 def test_watch_replaces_the_result_of_a_copy_that_had_stalled():
     whole = SOURCE.read_bytes()
     SOURCE.write_bytes(whole[: len(whole) * 9 // 10])  # less than a second is missing
@@ -139,6 +143,7 @@ def test_only_a_longer_copy_of_the_same_recording_replaces_a_partial_result():
     assert kept == len(read_times(Path("a.mkv"))) < make(whole) == FRAMES
 
 
+@pytest.mark.slow
 def test_a_truncated_pipe_does_not_replace_a_whole_result():
     words = [sys.executable, "-m", "osediff_video", "upscale", "-", "-o", "a.mkv", "--model", "none", "--scale", "1"]
     whole = SOURCE.read_bytes()
@@ -147,6 +152,7 @@ def test_a_truncated_pipe_does_not_replace_a_whole_result():
     assert len(read_times(Path("a.mkv"))) == FRAMES
 
 
+@pytest.mark.slow
 def test_a_repaired_image_sequence_replaces_its_result():
     Path("frames").mkdir()
     for number, image in enumerate(np.random.default_rng(0).integers(0, 255, (8, 24, 32, 3), np.uint8)):
@@ -201,6 +207,7 @@ def test_only_lost_data_counts_as_damage_in_a_note_of_an_earlier_release(damage,
     assert bool(Faults(**recover_faults([f"the source is damaged: {damage}"]))) == is_damage
 
 
+@pytest.mark.slow
 def test_a_repeat_names_the_damage_again():
     SOURCE.write_bytes(SOURCE.read_bytes()[: SOURCE.stat().st_size // 3])
     for _ in range(2):
@@ -209,6 +216,7 @@ def test_a_repeat_names_the_damage_again():
         assert "of video are lost" in outcome.stderr and "--allow-damaged" in outcome.stderr
 
 
+@pytest.mark.slow
 def test_a_subtitle_that_could_not_be_copied_fails_the_file_until_it_is(monkeypatch):
     text = "1\n00:00:00,000 --> 00:00:01,000\nHello\n"
     SOURCE.with_suffix(".en.srt").write_text(text)
@@ -225,6 +233,7 @@ def test_a_subtitle_that_could_not_be_copied_fails_the_file_until_it_is(monkeypa
     assert Path("out/a.en.srt").read_text() == text
 
 
+@pytest.mark.slow
 def test_the_output_folder_names_no_folder_above_the_one_that_was_named(tmp_path):
     write_photo()
     Path("Family/Summer").mkdir()
@@ -243,6 +252,7 @@ def test_the_output_folder_names_no_folder_above_the_one_that_was_named(tmp_path
     assert [item.state for item in find_sources("Family", output)].count("found") == 4
 
 
+@pytest.mark.slow
 def test_python_warns_of_a_file_size_limit_as_the_command_does(monkeypatch):
     monkeypatch.setattr(room, "find_size_limit", lambda _: (1000, "FAT32 holds no file above {}"))
     assert any("FAT32" in note for note in upscale(SOURCE, "a.mkv", model="none", scale=1).notes)

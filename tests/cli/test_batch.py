@@ -95,9 +95,9 @@ FRONT_ENDS = {
 }
 
 
+@pytest.mark.ci_cases("web UI")
 @integration
 @pytest.mark.parametrize("name", FRONT_ENDS)
-@pytest.mark.sample(3)
 def test_every_front_end_treats_an_untidy_folder_alike(family, loads, name):
     run, expected = FRONT_ENDS[name]
     write_clip(family / "old.mkv")
@@ -175,6 +175,7 @@ def test_copying_and_renaming_cost_nothing(family):
     assert "1984/b.png" in Path("drive/Family_restored/restore-report.html").read_text()
 
 
+@pytest.mark.slow
 @integration
 @pytest.mark.parametrize("command", ["upscale", "image"])
 def test_a_copied_folder_is_finished_for_the_other_commands_too(family, command):
@@ -201,6 +202,7 @@ def test_a_signature_reads_little_of_a_large_file_and_ignores_its_name(tmp_path,
     assert identity.compute_signature([first]) != identity.compute_signature([second])
 
 
+@pytest.mark.slow
 @integration
 def test_identical_sources_each_get_a_result(family):
     restore(write_photo(family / "b.png"), "out", model="none")
@@ -211,6 +213,7 @@ def test_identical_sources_each_get_a_result(family):
     assert list_states(family, "out") == {"a.png": "done", "b.png": "finished", "c.png": "finished"}
 
 
+@pytest.mark.slow
 @integration
 @pytest.mark.parametrize("suffix", [".jpg", ".tif"])
 def test_overwrite_moves_an_edited_result_aside_and_says_so_first(family, suffix):
@@ -230,6 +233,7 @@ def test_overwrite_moves_an_edited_result_aside_and_says_so_first(family, suffix
     assert list_results("out") == {f"a{suffix}", f"a (edited){suffix}", "b.png"}
 
 
+@pytest.mark.slow
 @integration
 def test_a_result_that_is_edited_while_it_is_made_again_is_kept(family):
     (first,) = restore(write_clip(family / "a.mkv"), "out", model="none").items
@@ -242,6 +246,7 @@ def test_a_result_that_is_edited_while_it_is_made_again_is_kept(family):
     assert Path("out/a (edited).mp4").read_bytes() == b"cut by hand"
 
 
+@pytest.mark.slow
 @integration
 def test_the_other_commands_keep_an_edited_result_too(family):
     write_photo(family / "a.png")
@@ -273,6 +278,7 @@ def test_advice_for_one_file_is_a_command_for_that_file(family):
     assert not notes["Tapes/tape.mkv"]
 
 
+@pytest.mark.slow
 @integration
 @pytest.mark.parametrize("damage", [b"", b"[1]", b'{"target": 5}', "types"])
 def test_a_damaged_record_loses_nothing(family, damage):
@@ -291,6 +297,7 @@ def test_a_damaged_record_loses_nothing(family, damage):
     assert Path("out/a (edited).jpg").read_bytes() == before
 
 
+@pytest.mark.slow
 @integration
 def test_two_runs_on_one_folder_make_each_result_once(family, monkeypatch):
     write_photo(family / "a.png")
@@ -351,6 +358,7 @@ def test_watch_keeps_the_date_of_a_photograph_and_takes_no_foreign_image_for_its
     assert Path("out/b_x1.png").read_bytes() == unrecorded
 
 
+@pytest.mark.ci_cases("image-b_x1.png")
 @integration
 @pytest.mark.parametrize(("command", "result"), [("upscale", "a_x1.mkv"), ("image", "b_x1.png")])
 def test_a_dry_run_writes_nothing_and_names_what_it_would_replace(family, command, result):
@@ -383,6 +391,7 @@ def test_a_file_system_that_cannot_hold_the_result_is_named_before_the_work(fami
     assert "FAT32" in invoke("upscale", source, "--model", "none", "--bitrate", "20M").output
 
 
+@pytest.mark.slow
 @integration
 def test_the_plan_of_progressive_slats_is_that_of_the_job(shared):
     source = shared / "cases/content/progressive_louvres.mp4"
@@ -393,9 +402,9 @@ def test_the_plan_of_progressive_slats_is_that_of_the_job(shared):
     assert item.preset == "web"
 
 
+@pytest.mark.ci_cases("0.8.0", "0.11.0", "0.13.0", "0.14.0")
 @integration
 @pytest.mark.parametrize("release", ["0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0"])
-@pytest.mark.sample(3)
 def test_a_folder_that_a_release_half_restored_goes_on(family, release):
     """It has a finished photograph and video, a video with one finished segment, and a photograph that waits."""
     with tarfile.open(RELEASES / f"half_restored_{release}.tar.gz") as archive:

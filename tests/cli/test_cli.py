@@ -40,6 +40,7 @@ def video(tmp_path):
     return write_video(tmp_path / "video.mp4", [512 * n for n in range(7)], sound_from=Fraction(0), size=(16, 24))
 
 
+@pytest.mark.slow
 def test_help_imports_no_heavy_library():
     done = subprocess.run([sys.executable, "-m", "cli", "--help"], cwd=ROOT, capture_output=True, text=True, check=True)
     assert all(command in done.stdout for command in COMMANDS)
@@ -54,6 +55,7 @@ def test_every_command_explains_itself():
         assert "Usage:" in run(command, "--help")
 
 
+@pytest.mark.slow
 def test_a_video_becomes_four_times_larger_with_its_sound(video):
     output = run("upscale", video, "--verbose")
     target = video.with_name("video_x4.mp4")
@@ -67,6 +69,7 @@ def test_a_video_becomes_four_times_larger_with_its_sound(video):
     assert [data for _, data in packets(video, "audio")] == [data for _, data in packets(target, "audio")]
 
 
+@pytest.mark.slow
 def test_an_existing_result_is_kept_unless_asked(video):
     target = video.with_name("video_x4.mp4")
     target.write_bytes(b"mine")
@@ -76,6 +79,7 @@ def test_an_existing_result_is_kept_unless_asked(video):
     assert target.stat().st_size > 100
 
 
+@pytest.mark.slow
 def test_frames_in_frames_out_and_frames_to_video(tmp_path):
     frames = tmp_path / "frames"
     frames.mkdir()
@@ -92,6 +96,7 @@ def test_frames_in_frames_out_and_frames_to_video(tmp_path):
     )
 
 
+@pytest.mark.slow
 def test_several_videos_go_into_a_folder_and_a_bad_one_does_not_stop_the_rest(video, tmp_path):
     bad, out = tmp_path / "bad.mp4", tmp_path / "out"
     bad.write_text("no video")
@@ -100,6 +105,7 @@ def test_several_videos_go_into_a_folder_and_a_bad_one_does_not_stop_the_rest(vi
     assert "bad.mp4" in output and [path.name for path in out.iterdir()] == ["video_x4.mp4"]
 
 
+@pytest.mark.slow
 def test_images_folders_and_patterns(tmp_path):
     for name in ("a", "b"):
         Image.fromarray(sample_image(3, 15, 22)).save(tmp_path / f"{name}.png")
@@ -115,6 +121,7 @@ def test_images_folders_and_patterns(tmp_path):
     assert Image.open(tmp_path / "c.jpg").size == (88, 60)
 
 
+@pytest.mark.slow
 def test_probe_models_and_verify(video):
     assert "24 x 16" in run("probe", video) and "exists already" not in run("probe", video)
     default_target(video, "x4").write_bytes(b"")
@@ -122,6 +129,7 @@ def test_probe_models_and_verify(video):
     assert "lite" in run("models", "list") and "match their hashes" in run("models", "verify", "lite")
 
 
+@pytest.mark.slow
 def test_models_import(tiny_base, tiny_weights, tmp_path):
     out = tmp_path / "bundle"
     run(
@@ -213,6 +221,7 @@ def test_a_folder_without_permission_is_refused(video, tmp_path):
     assert done.returncode == 1 and "not writable" in done.stderr and not list(locked.iterdir())
 
 
+@pytest.mark.slow
 def test_json_events_tell_the_whole_story(video):
     from osediff_video.media.stream_plan import plan_streams
 
@@ -226,6 +235,7 @@ def test_json_events_tell_the_whole_story(video):
     assert json.loads(bad.splitlines()[-1])["event"] == "error"
 
 
+@pytest.mark.slow
 def test_what_is_lost_is_said_before_work(tmp_path):
     rich = write_rich(tmp_path / "rich.mkv", frames=3)
     messages = run("probe", rich, "-o", tmp_path / "out.mp4")
@@ -236,6 +246,7 @@ def test_what_is_lost_is_said_before_work(tmp_path):
     assert sorted(path.name for path in tmp_path.iterdir()) == ["rich.mkv"]
 
 
+@pytest.mark.slow
 def test_a_tree_of_videos_is_mirrored(video, tmp_path):
     tree = tmp_path / "tree"
     for name in ("a.mp4", "deep/b.mp4"):
@@ -264,6 +275,7 @@ def test_preview_and_compare(video, tmp_path):
     assert "itself" in run("compare", video, video, "-o", tmp_path / "x.mp4", code=1)
 
 
+@pytest.mark.slow
 def test_doctor_finds_this_installation_well():
     messages = run("doctor")
     assert "libx264" in messages and "model lite" in messages and "PROBLEM" not in messages
@@ -342,6 +354,7 @@ def test_control_c_keeps_the_work_and_says_how_to_go_on(tmp_path, presses):
     assert "from an earlier run" in messages and "verified: 90 of 90" in messages
 
 
+@pytest.mark.slow
 def test_a_stopped_batch_goes_on_as_one_job(tmp_path):
     folder, out = tmp_path / "videos", tmp_path / "out"
     folder.mkdir()
@@ -357,6 +370,7 @@ def test_a_stopped_batch_goes_on_as_one_job(tmp_path):
     assert (out / "c_x2.mp4").read_bytes() == b"somebody else's"
 
 
+@pytest.mark.slow
 def test_a_folder_of_videos_with_a_poster_is_no_sequence_of_frames(tmp_path):
     folder = tmp_path / "videos"
     (folder / ".Trashes").mkdir(parents=True)
@@ -368,6 +382,7 @@ def test_a_folder_of_videos_with_a_poster_is_no_sequence_of_frames(tmp_path):
     assert "left out: 1 .jpg" in output
 
 
+@pytest.mark.slow
 def test_frames_with_odd_names_come_in_order_and_hidden_files_are_none(tmp_path):
     frames = tmp_path / "frames"
     frames.mkdir()
@@ -412,6 +427,7 @@ def test_a_folder_of_images_goes_on_and_its_results_are_no_sources(tmp_path, mon
     assert "a_x2.png: already exists" in run(*words, code=1)
 
 
+@pytest.mark.slow
 def test_options_that_do_nothing_beside_the_others_are_named(video):
     said = run("probe", video, "--fps", 50, "--temporal", "off", "--temporal-strength", 0.3, "--flow", "dis")
     assert [line.split(":")[1] for line in said.splitlines() if "without effect" in line] == [
@@ -420,6 +436,7 @@ def test_options_that_do_nothing_beside_the_others_are_named(video):
     assert "without effect" not in run("probe", video, "--temporal-strength", 0.3)
 
 
+@pytest.mark.slow
 def test_a_folder_of_videos_is_not_said_to_be_empty(video):
     assert "video_x4.mp4" in run("probe", video.parent)
 
@@ -436,6 +453,7 @@ def test_a_model_that_can_be_pulled_is_said_to_be(video, monkeypatch):
     assert "osediff-video models pull sd21 downloads it (2.6 GB)" in run("probe", video, "--model", "sd21", code=1)
 
 
+@pytest.mark.slow
 def test_results_among_the_videos_that_are_named_are_no_sources(video):
     """What *.mp4 names on the second day."""
     words = ["--scale", 1, *PLAIN]

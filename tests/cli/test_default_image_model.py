@@ -191,6 +191,7 @@ def test_restore_tells_a_default_result_of_best_from_one_of_standard(tmp_path):
     assert restore("Family").items[0].state == "finished"
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_report_names_best_while_a_result_lacks_it_and_earlier_results_still_count(tmp_path):
     assert "<code>osediff-video models pull best</code>" in restore("Family").page.read_text(encoding="utf-8")

@@ -7,6 +7,8 @@ from PIL import Image
 
 from osediff_video import Encoding, UpscaleOptions, output_name, probe, upscale
 from osediff_video.job.folder import job_folder
+from osediff_video.planning.plan import VideoPlan
+from osediff_video.run import segment_loop
 from tests.cli.test_cli import run
 from tests.support.media_files import write_video
 
@@ -24,10 +26,10 @@ def read_width(path):
     return probe(path, scale=1).info.width
 
 
+@pytest.mark.ci_cases("1920-2")
 @pytest.mark.parametrize(
     ("width", "factor"), [(720, 4), (1024, 4), (1280, 3), (1920, 2), (2560, 1.5), (3840, 1), (4200, 1)]
 )
-@pytest.mark.sample(3)
 def test_the_factor_and_the_name_follow_the_source(tmp_path, width, factor):
     source = write_strip(tmp_path / "a.mkv", width)
     name = f"a_x{factor}.mkv"
@@ -50,10 +52,10 @@ def test_a_scale_a_size_a_crop_and_an_image_decide_for_themselves(tmp_path):
     assert output_name(tmp_path / "b.png") == probe(tmp_path / "b.png").target.name == "b_x4.png"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "words", [("upscale",), ("watch", "--once", "--settle", 0.1), ("upscale", "--name", "media-server")]
 )
-@pytest.mark.sample(1)
 def test_each_video_of_a_folder_gets_its_own_factor_and_earlier_results_count(tmp_path, words):
     command, *options = words
     folder = tmp_path / "in"
@@ -67,6 +69,7 @@ def test_each_video_of_a_folder_gets_its_own_factor_and_earlier_results_count(tm
         assert sorted(map(read_width, out.glob("*.mkv"))) == [2560, 3840, 7680]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [None, "named.mkv"])
 def test_a_result_of_the_former_default_still_counts(tmp_path, name):
     source = write_strip(tmp_path / "a.mkv", 2560)
@@ -80,12 +83,14 @@ def test_a_result_of_the_former_default_still_counts(tmp_path, name):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", [None, "named.mkv"])
-def test_a_job_at_x4_resumes(tmp_path, name):
-    source = write_strip(tmp_path / "a.mkv", 1280, 130)
+def test_a_job_at_x4_resumes(tmp_path, name, monkeypatch):
+    monkeypatch.setattr(VideoPlan, "segment_frames", 4)
+    monkeypatch.setattr(segment_loop, "count_encoders", lambda *_: (1, 0))  # or the job may end before it reports one
+    source = write_strip(tmp_path / "a.mkv", 1280, 10)
     arguments = {"target": name and tmp_path / name, "encoding": Encoding(preset="ultrafast")}
 
     def stop(progress):
-        if progress.frames > 120:
+        if progress.kept:
             raise KeyboardInterrupt
 
     with suppress(KeyboardInterrupt):

@@ -73,6 +73,7 @@ def list_kept(target):
     return [path.read_bytes() for path in target.parent.glob("*(edited)*")]
 
 
+@pytest.mark.ci_cases("image0", "upscale_image()0", "compare", "image1", "upscale_image()1")
 @each(UNNAMED | NAMED)
 def test_an_unchanged_result_is_replaced_and_an_edited_one_moves_aside(target, make):
     make()
@@ -83,6 +84,7 @@ def test_an_unchanged_result_is_replaced_and_an_edited_one_moves_aside(target, m
     assert list_kept(target) == [edited] and not target.read_bytes().endswith(b"edited")
 
 
+@pytest.mark.ci_cases("upscale_image()", "preview", "compare")
 @each(UNNAMED)
 def test_without_records_an_unknown_file_moves_aside(target, make, state):
     make()
@@ -127,6 +129,7 @@ def test_the_provenance_tag_is_no_proof_that_a_file_is_unedited(words, state):
     assert list_kept(target) == [edited]
 
 
+@pytest.mark.ci_cases("image", "upscale_image()")
 @each(NAMED)
 def test_an_edit_in_place_is_recognised_without_the_state_folder(target, make, state):
     make()
@@ -140,6 +143,7 @@ def test_an_edit_in_place_is_recognised_without_the_state_folder(target, make, s
     assert list_kept(target) == [edited]
 
 
+@pytest.mark.slow
 def test_in_a_renamed_folder_only_the_edited_result_moves_aside():
     Image.fromarray(sample_image(1)).save("two.png")
     invoke("image", "in.png", "two.png", "-o", "out", *QUICK, code=0)
@@ -151,6 +155,7 @@ def test_in_a_renamed_folder_only_the_edited_result_moves_aside():
     assert list_kept(Path("renamed/in_x2.png")) == [edited]
 
 
+@pytest.mark.ci_cases("image in.png --uncertainty map.png-map.png")
 @pytest.mark.parametrize(
     ("words", "name"),
     [
@@ -173,6 +178,7 @@ def test_an_edited_map_of_uncertainty_moves_aside(words, name, state, tiny_bundl
     assert list_kept(Path(name)) == [edited] and not Path(name).read_bytes().endswith(b"edited")
 
 
+@pytest.mark.slow
 def test_an_edited_folder_of_frames_moves_aside_whole():
     osediff_video.upscale("in.mkv", "frames/%02d.png", **GIVEN)
     edited = edit(Path("frames/02.png"))

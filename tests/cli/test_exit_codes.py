@@ -78,11 +78,11 @@ def remuxed(source, target, video=as_they_are, sound_shift=0, altered=None):
     return target
 
 
+@pytest.mark.ci_cases("False-False-True-False")
 @pytest.mark.parametrize("strict", [False, True])
 @pytest.mark.parametrize("allow_damaged", [False, True])
 @pytest.mark.parametrize("verified", [True, False])
 @pytest.mark.parametrize("complete", [True, False])
-@pytest.mark.pairwise
 def test_exit_code(complete, verified, allow_damaged, strict, whole, cut_short, tmp_path, monkeypatch):
     if not verified:  # a fault of the machine between writing and checking
         real = finalize.assemble
@@ -103,11 +103,13 @@ def test_exit_code(complete, verified, allow_damaged, strict, whole, cut_short, 
     assert ("ends early" in output) == (not complete)
 
 
+@pytest.mark.slow
 def test_strict_refuses_what_would_be_lost_before_any_work(whole, tmp_path):
     assert "may be lost" in run("upscale", whole, "-o", tmp_path / "a.webm", "--scale", 1, "--strict", code=1)
     assert not list(tmp_path.glob("a.*"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mkv", ".mp4"])
 def test_verification_fails_for_what_is_wrong(suffix, whole, tmp_path):
     source, base = whole, probe(whole).time_base
@@ -132,9 +134,9 @@ def test_verification_fails_for_what_is_wrong(suffix, whole, tmp_path):
     assert not check(late).ok and abs(check(late).sound_error_s) > Fraction(4, 1000)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mkv", ".mp4", ".mov", ".ts"])
 @pytest.mark.parametrize("altered", [None, "audio"])
-@pytest.mark.sample(5)
 def test_verification_fails_for_an_altered_copied_packet(suffix, altered, whole, tmp_path, monkeypatch):
     def assemble(assembly, part, suffix):
         result = finish_assemble(assembly, part, suffix)
@@ -152,6 +154,7 @@ def test_a_wrong_command_is_2(whole):
     assert "no such option" in run("upscale", whole, "--nonsense", code=2).lower()
 
 
+@pytest.mark.ci_cases("image-dead link", "image-not media", "image-empty", "probe-dead link")
 @pytest.mark.parametrize("kind", ["dead link", "not media", "empty"])
 @pytest.mark.parametrize("command", ["image", "upscale", "watch", "probe"])
 def test_an_unreadable_file_fails_its_batch_and_the_others_are_made(command, kind, tmp_path):

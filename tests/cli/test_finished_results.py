@@ -54,7 +54,6 @@ def without_later_settings(settings):
 
 
 @pytest.mark.parametrize("name", RELEASED_PRESETS)
-@pytest.mark.sample(3)
 def test_the_result_of_a_released_preset_counts(here, name):
     source, target = here / "in.mkv", here / "out.mkv"
     upscale_video(source, target, *as_released(name))
@@ -66,6 +65,7 @@ def test_the_result_of_a_released_preset_counts(here, name):
         by_preset(source, target, "vhs" if name != "vhs" else "dvd")
 
 
+@pytest.mark.slow
 def test_a_video_whose_settings_are_only_a_hash_counts_with_a_note(here):
     words = "upscale", here / "in.mkv", "-o", here / "out.mkv", "--model", "none"
     command(*words)
@@ -91,6 +91,7 @@ def test_the_job_of_a_released_preset_keeps_its_size(here):
     assert find_record(here / "out.mkv").settings["settings"]["width"] == values["settings"]["width"]
 
 
+@pytest.mark.slow
 def test_work_outlasts_a_change_of_its_preset(tmp_path, monkeypatch):
     folder = shutil.copytree(presets.SHIPPED, tmp_path / "planning" / "preset_files")
     monkeypatch.setattr(presets, "SHIPPED", folder)

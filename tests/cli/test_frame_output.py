@@ -80,6 +80,7 @@ def test_the_planned_peak_holds_the_real_one_and_a_smaller_disk_gets_a_warning_f
     assert "too small" not in run(*words[:-1], "--overwrite").stderr
 
 
+@pytest.mark.slow
 @integration
 @pytest.mark.parametrize(("mode", "grain"), [("RGB", 0), ("RGB", 6), ("RGBA", 0), ("I;16", 0)])
 def test_the_planned_peak_of_smooth_frames_holds_grain_transparency_and_16_bits(mode, grain):
@@ -102,6 +103,7 @@ def test_the_planned_peak_of_smooth_frames_holds_grain_transparency_and_16_bits(
     assert planned.peak_bytes >= peaks[-1]
 
 
+@pytest.mark.slow
 @integration
 def test_a_job_predicts_its_frames_from_its_segments(monkeypatch):
     source = write_frames("in", 3, (96, 128))
@@ -189,6 +191,7 @@ def test_the_working_folder_is_not_replaced_by_frames(monkeypatch):
         check_target(source, Path("%02d.png"), overwrite=False)
 
 
+@pytest.mark.slow
 @integration
 def test_a_video_may_lie_among_its_frames(monkeypatch):
     monkeypatch.chdir(write_frames("in"))
@@ -198,6 +201,7 @@ def test_a_video_may_lie_among_its_frames(monkeypatch):
     assert sorted(path.name for path in Path().glob("out*")) == ["out.mkv", "out.mp4"]
 
 
+@pytest.mark.slow
 @integration
 def test_litter_blocks_nothing():
     write_frames("in")

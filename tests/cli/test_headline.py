@@ -30,6 +30,7 @@ def write_clip(path, codec, width, height, aspect=Fraction(1), tags=None):
     return path
 
 
+@pytest.mark.slow
 def test_the_first_line_says_what_will_come_out_and_the_last_what_did(tmp_path):
     source = write_video(tmp_path / "in.mp4", [0, 512], size=(16, 24))
     lines = run("upscale", source, "--model", "lite", "--device", "cpu", "--engine", "torch").splitlines()
@@ -51,6 +52,7 @@ def test_a_dvd_gets_square_pixels_and_its_preset_is_suggested_once(tmp_path):
     assert "--preset-file" not in run("probe", source, "--preset-file", "vhs")
 
 
+@pytest.mark.slow
 def test_auto_names_each_result_by_its_own_size(tmp_path):
     (tmp_path / "in" / "frames").mkdir(parents=True)
     write_clip(tmp_path / "in" / "small.mp4", "mpeg4", 320, 180)

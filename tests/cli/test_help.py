@@ -116,6 +116,7 @@ def video(tmp_path):
     return write_video(tmp_path / "video.mp4", [512 * n for n in range(60)], size=(16, 24))
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_preview_takes_what_upscale_takes_and_means_it(video, tmp_path, monkeypatch):
     seen = []
@@ -130,6 +131,7 @@ def test_preview_takes_what_upscale_takes_and_means_it(video, tmp_path, monkeypa
     assert "no such file" in run("preview", video, "-o", tmp_path / "b.mp4", "--shots", tmp_path / "none.toml", code=1)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_preview_takes_a_folder_of_frames(tmp_path):
     frames = tmp_path / "frames"

@@ -11,6 +11,7 @@ from osediff_video import load_upscaler
 from osediff_video.images.alpha import upscale_alpha
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("scale", [2, 4])
 def test_a_logo_gets_sharp_without_a_fringe(scale):

@@ -43,6 +43,7 @@ def test_a_night_makes_what_is_small_and_tells_of_the_rest(shelf, monkeypatch):
     assert "summary: 0 done, 3 left out" in said and "1 made by osediff-video before, 1 finished before" in said
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_folder_is_made_for_the_one_video_that_is_left_of_several(shelf, tmp_path):
     films = sorted(shelf.rglob("*.mkv"))
@@ -140,6 +141,7 @@ def test_other_programs_go_first(monkeypatch):
     assert len(changed) >= 2 and changed[0][2] == library.NICE
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_what_one_job_was_begun_with_is_not_for_the_next(shelf, tmp_path, monkeypatch):
     """Else one old job would slow down the whole night."""

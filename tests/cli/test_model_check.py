@@ -104,6 +104,7 @@ def test_options_of_the_run_need_it():
     assert json.loads(verify(FAST, "--json").stdout)["passed"]
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_large_model_is_quick_only_on_a_gpu_and_fails_with_random_weights(tiny_bundle):
     assert is_check_quick(FAST) and not is_check_quick(str(tiny_bundle.path))
@@ -111,6 +112,7 @@ def test_a_large_model_is_quick_only_on_a_gpu_and_fails_with_random_weights(tiny
     assert check.measures and check.problems
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("name", sorted(folder.name for folder in EMBEDDED.iterdir()))
 def test_every_bundled_model_passes(name):
@@ -124,6 +126,7 @@ def test_the_peers_pass(shared):
         assert check_model(str(file)).problems == [], file
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_published_results_of_osediff_pass(shared):
     folder = shared / "data" / "bench" / "RealSR20"

@@ -69,6 +69,7 @@ def test_the_rules_name_options_that_exist():
     assert {name for names, _, _ in RULES for name in names.split()} <= known
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize(("stop_at", "said"), [(10, "0 frames are kept"), (27, "24 frames are kept")])
 def test_an_interrupt_says_how_many_frames_are_kept(here, monkeypatch, stop_at, said):

@@ -43,6 +43,7 @@ def by_command(photo, target, model, *words):
     return np.asarray(Image.open(target))
 
 
+@pytest.mark.slow
 def test_what_decides_no_pixel_of_an_image_arrives(photo, tiny_bundle, tmp_path):
     model, target = tiny_bundle.path, tmp_path / "a.png"
     plain = by_command(photo, target, model)
@@ -63,6 +64,7 @@ def test_what_decides_no_pixel_of_an_image_arrives(photo, tiny_bundle, tmp_path)
     assert other.shape == plain.shape and not np.array_equal(other, plain)
 
 
+@pytest.mark.slow
 def test_maps_of_uncertainty_depend_on_draws_and_seed(photo, tiny_bundle, tmp_path):
     maps = {}
     for label, words in {"plain": [], "draws": ["--draws", "3"], "seed": ["--seed", "9"], "again": []}.items():
@@ -109,12 +111,14 @@ def made_with(photo, tiny_bundle, clips, tmp_path_factory):
     return make
 
 
+@pytest.mark.ci_cases("image-guidance=3", "image-precision=bf16")
 @pytest.mark.parametrize(("job", "common", "added"), CASES.values(), ids=CASES)
 def test_an_option_changes_the_result(job, common, added, made_with):
     is_equal = np.array_equal if job == "image" else operator.eq
     assert not is_equal(made_with(job, *common, *added), made_with(job, *common))
 
 
+@pytest.mark.slow
 def test_crop_and_keep_date_arrive(here):
     os.utime(here / "in.mkv", (1e9, 1e9))
     words = ["upscale", "in.mkv", "--scale", 2, "--model", "lite-x2-fast", "--crop", "16X8+2+2", "--keep-date"]
@@ -122,6 +126,7 @@ def test_crop_and_keep_date_arrive(here):
     assert "nothing to do" in run(*words)
 
 
+@pytest.mark.slow
 def test_the_library_has_the_commands_defaults(clips, made_with, tmp_path):
     upscale(clips["video"], tmp_path / "a.mkv", model="lite", scale=1, encoding=Encoding("ffv1"))
     assert packets(tmp_path / "a.mkv") == made_with("video")
@@ -134,6 +139,7 @@ def test_the_library_has_the_commands_defaults(clips, made_with, tmp_path):
     })  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rate", ["10", "30000/1001"])
 def test_the_rate_of_a_folder_arrives(rate, tmp_path):
     (tmp_path / "frames").mkdir()

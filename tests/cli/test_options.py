@@ -103,6 +103,7 @@ def record(monkeypatch, *words):
     return {key: value for key, value in calls.items() if key != "run.file"}  # of a temporary folder
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("command", ["upscale", "preview", "probe", "plan"])
 @pytest.mark.usefixtures("here")

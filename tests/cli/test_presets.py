@@ -87,6 +87,7 @@ def test_a_key_without_a_flag_holds_too(tmp_path):
         assert image_options(dict(ctx.params)).tile_overlap_px == 32
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_result_is_that_of_the_preset(tmp_path):
     source = write_video(tmp_path / "in.mp4", [512 * n for n in range(3)], size=(16, 24))
@@ -105,7 +106,6 @@ def test_the_result_is_that_of_the_preset(tmp_path):
         ("archive", [1440, 960], "in_x2.mkv"),
     ],
 )
-@pytest.mark.sample(3)
 def test_presets_give_1080p_under_their_released_names(tmp_path, words, size, name):
     source = write_video(tmp_path / "in.mkv", [0, 512], size=(480, 720), aspect=Fraction(32, 27))
     plan = json.loads(run("probe", source, "--json", "--preset-file", *words.split()))

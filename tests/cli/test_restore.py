@@ -138,6 +138,7 @@ def test_each_video_gets_its_own_shape(family, size, aspect, expected):
     assert expected in plan_file(write_clip(family / "a.mp4", size, aspect=aspect)).summary
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_options_and_presets_of_the_user_win(family):
     write_clip(family / "a.mp4", (480, 720))
@@ -151,6 +152,7 @@ def test_options_and_presets_of_the_user_win(family):
     assert not Path(plan["output"]).exists()
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_folder_is_restored_once_and_as_its_printed_commands_do(family):
     sources = [write_clip(family / f"{MARKUP}.mkv"), write_photo(family / "Album" / f"{MARKUP}.png")]
@@ -186,9 +188,9 @@ def test_a_folder_is_restored_once_and_as_its_printed_commands_do(family):
     assert [path.read_bytes() for path in sources] == before
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("suffix", [".jpg", ".png", ".webp", ".tif", ".avif", ".bmp"])
-@pytest.mark.sample(3)
 def test_restored_photographs_are_recognised_anywhere(family, suffix):
     restore(write_photo(family / f"a{suffix}"), "TV", model="fast")
     assert not list_targets(shutil.copytree("TV", "copy"))
@@ -207,6 +209,7 @@ def test_a_full_disk_stops_the_run_and_the_same_call_resumes(family, monkeypatch
     assert [item.state for item in restore(family, "larger disk", model="none").items] == ["finished", "done"]
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_an_interrupted_video_resumes_and_a_truncated_one_is_kept(family):
     source = write_video(family / "a.mkv", [2560 * n for n in range(48)], size=(24, 32), codec="ffv1", rate=5)
@@ -246,6 +249,7 @@ def test_deep_video_and_dvd_audio_become_what_any_player_decodes(family):
     assert item.state == "done", item.summary
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_dry_run_shows_what_strict_will_refuse(family):
     write_sound(family / "a.avi", "pcm_u8", "mono", 11025)
@@ -361,6 +365,7 @@ def test_an_apostrophe_stays_readable_in_a_command():
     assert join_arguments(["Emma's steps.mp4"]) == '"Emma\'s steps.mp4"'
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_messages_name_their_file_and_promise_only_what_is_known(family):
     write_photo(family / "a.jpg")

@@ -42,6 +42,7 @@ def suggest_in_records(suggestions):
         store_in_output(replace(record, restored=restored), Path("out", restored.target))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("write", "suffix"), [(write_photo, ".jpg"), (write_clip, ".mp4")])
 def test_a_result_is_finished_under_whichever_name_it_was_kept(family, write, suffix):
     source = write(family / f"a{suffix}")
@@ -85,6 +86,7 @@ def test_the_report_redoes_exactly_the_result_above_its_command(family, monkeypa
     assert "is the result of one photo" in refused.output
 
 
+@pytest.mark.slow
 def test_a_model_has_one_name_and_its_results_count_under_any(family):
     source = write_photo(family / "a.jpg")
     restore(family, "out", model="lite-x2-small", settings={"scale": 1.0})
@@ -96,6 +98,7 @@ def test_a_model_has_one_name_and_its_results_count_under_any(family):
     assert "other options (model Fast, --scale 1, without --restore-color 1);" in said
 
 
+@pytest.mark.slow
 def test_corrections_count_as_finished_and_other_options_are_named(family, monkeypatch):
     monkeypatch.setattr("osediff_video.workflow.restore.earlier.suggest_look_options", lambda _: [FADED])
     source = write_photo(family / "a b.jpg")
@@ -116,6 +119,7 @@ def test_corrections_count_as_finished_and_other_options_are_named(family, monke
     assert "2 finished" in invoke(*plain).stdout
 
 
+@pytest.mark.slow
 def test_another_model_keeps_the_corrections_that_were_accepted(family, monkeypatch):
     monkeypatch.setattr("osediff_video.workflow.restore.earlier.suggest_look_options", lambda _: [FADED])
     write_photo(family / "a.jpg")
@@ -126,6 +130,7 @@ def test_another_model_keeps_the_corrections_that_were_accepted(family, monkeypa
     assert Path("out/a.jpg").read_bytes() == Path("expected/a.jpg").read_bytes()
 
 
+@pytest.mark.slow
 def test_corrections_of_a_video_stay_but_another_option_does_not(family):
     source = write_video(family / "tape.mkv", [0], size=(480, 720), codec="ffv1")
     plain = {"scale": 1.0, "crop": "64x48+0+0"}

@@ -35,6 +35,7 @@ def find_commands(question):
     return [shlex.split(html.unescape(one)) for one in re.findall("<code>osediff-video (.*?)</code>", section)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_of_0_13", [False, True])
 def test_a_redo_of_the_folder_keeps_the_corrections_of_each_file(family, is_of_0_13):
     source = write_scene(family / "a.png")
@@ -58,6 +59,7 @@ def test_a_redo_of_the_folder_keeps_the_corrections_of_each_file(family, is_of_0
     assert np.array_equal(read_frame("out/a.png"), draw_scene())
 
 
+@pytest.mark.slow
 def test_a_photograph_keeps_its_own_crop_beside_videos_and_a_video_its_rotation_in_another_container(family):
     clip = write_clip(family / "b.mp4")
     invoke("restore", write_scene(family / "a.png"), *PLAIN[2:], "--crop", "40x64+8+16")
@@ -107,6 +109,7 @@ def test_the_commands_of_the_report_run_as_they_are_and_name_no_folder(family, m
     assert "write its folder in place of ORIGINALS" in invoke(*commands[0]).output
 
 
+@pytest.mark.slow
 def test_hdr_in_a_folder_is_left_uncorrected(shared, family):
     shutil.copy(shared / "cases" / "hdr10.mkv", family)
     arguments = {"model": "none", "settings": {"scale": 1.0, "brightness": "auto", "tint": 0.1}}

@@ -99,6 +99,7 @@ def test_a_turned_tape_gets_no_crop_of_the_wrong_edge(family):
     assert not any(option.startswith("--crop") for option, _ in suggestions)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_printed_commands_work_and_their_results_count(family):
     write_clip(family / "a.mkv", [tear(SCENE, 6 * [8])] * 3, rate=15)
@@ -133,9 +134,9 @@ def test_a_cartoon_gets_its_model_after_a_download_and_keeps_it(family, shared):
         assert "Model: Standard" in report.read_text("utf-8")
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("settings", [{}, {"start_s": 1, "crop": "32x32+16+0"}, {"slow_motion": 2}], ids=str)
-@pytest.mark.sample(1)
 def test_both_halves_of_the_clip_show_the_same_moment(family, settings):
     write_clip(family / "a.mkv", [SCENE[3 * top : 3 * top + 48, :64].copy() for top in range(30)])
     restore(family, "out", model="none", settings={"scale": 1.0, **settings})

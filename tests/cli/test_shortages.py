@@ -39,6 +39,7 @@ def test_without_a_kernel_torch_computes_and_says_so(clip, tmp_path):
     assert said.count("the kernel was not built for this CPU, so torch computes") == 1 and "verified: 3 of 3" in said
 
 
+@pytest.mark.ci_cases("words1")
 @pytest.mark.skipif(sys.platform == "win32", reason="a closed pipe is another error there")
 @pytest.mark.parametrize("words", [[], ["--pipe-format", "y4m", "--realtime"]])
 def test_a_reader_that_goes_away_is_one_line(clip, words):
@@ -71,6 +72,7 @@ def test_memory_that_runs_out_is_one_line_and_finished_frames_are_kept(clip, tmp
     assert upscale(clip, tmp_path / "out.mp4", scale=2, device="cpu").resumed >= 24
 
 
+@pytest.mark.slow
 def test_the_further_threads_of_x264_beside_a_gpu_count_as_memory(clip, tmp_path, monkeypatch):
     """Measured for each pixel: 148 bytes with four threads, and 268 with the 16 beside a GPU."""
     monkeypatch.setattr(encoder_check, "free_ram", lambda: 267 * 96 * 64)
@@ -83,6 +85,7 @@ def test_the_further_threads_of_x264_beside_a_gpu_count_as_memory(clip, tmp_path
     assert upscale(clip, tmp_path / "out.mp4", model="none", scale=2).frames == 50
 
 
+@pytest.mark.slow
 def test_an_encoder_that_cannot_fit_is_refused_before_the_work(clip, tmp_path, monkeypatch):
     monkeypatch.setattr(encoder_check, "free_ram", lambda: 500_000)
     monkeypatch.setattr("psutil.swap_memory", lambda: SimpleNamespace(free=0))
@@ -103,12 +106,12 @@ resource.setrlimit(resource.RLIMIT_AS, (psutil.Process().memory_info().vms + 1_0
 """
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux enforces the limit")
 @pytest.mark.parametrize(
     ("side", "name", "codec"),
     [(16000, "out.mp4", "x264"), (9000, "out.mp4", "x264"), (9000, "out.webm", "vp9")],
 )
-@pytest.mark.sample(1)
 def test_an_encoder_beyond_the_address_limit_names_memory(side, name, codec, tmp_path):
     clip = write_large_frame(tmp_path / "in.mkv")
     options = "--model", "none", "--codec", codec, "--size", f"{side}x{side}"

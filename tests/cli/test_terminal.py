@@ -72,6 +72,7 @@ def test_a_command_ends_well_with_a_name_outside_the_code_page(command, tmp_path
         assert {Path(json.loads(line)["source"]).name for line in done.stdout.splitlines()} == {NAME}
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_program_protects_its_streams(closed_terminal):
     assert subprocess.run([*PROGRAM, "--help"], stdout=closed_terminal, cwd=ROOT).returncode == 0

@@ -34,6 +34,7 @@ def tape(tmp_path):
     return write_video(tmp_path / "tape.mkv", [0, 512, 1024], images=list(images), size=(64, 96), **formats)
 
 
+@pytest.mark.slow
 def test_a_job_prints_formats_method_repairs_and_result(tape):
     lines = [line for line in run("upscale", tape, "--scale", 2).splitlines() if ": frame " not in line]
     assert len(lines) == 4 and "96x64 -> 192x128" in lines[0] and "tape_x2.mkv" in lines[3]
@@ -41,6 +42,7 @@ def test_a_job_prints_formats_method_repairs_and_result(tape):
     assert "noise" in lines[2] and "--" not in lines[2]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("words", ["upscale -v", "upscale --json", "upscale --strict --pix-fmt yuv422p", "probe"])
 def test_details_are_printed_on_request(tape, words):
     output = run(*words.split(), tape, "--scale", 2)
@@ -49,6 +51,7 @@ def test_details_are_printed_on_request(tape, words):
     assert ("4:2:2" in output) == ("--strict" not in words)
 
 
+@pytest.mark.slow
 def test_a_loss_is_always_printed(tmp_path):
     source = write_video(tmp_path / "in.mp4", [0, 512], sound_from=Fraction(0))
     lossy = run("upscale", source, "--model", "none", "-o", tmp_path / "out.webm")
@@ -103,6 +106,7 @@ def closed_pipe():
     os.close(writer)
 
 
+@pytest.mark.ci_cases("no standard error")
 @pytest.mark.parametrize("redirection", ["", "2>&-"], ids=["closed pipe", "no standard error"])
 def test_a_job_finishes_when_nothing_reads_its_messages(tape, closed_pipe, redirection):
     command = ["sh", "-c", f'"$@" {redirection}', "sh", *RESIZE, tape]

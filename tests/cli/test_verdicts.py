@@ -196,6 +196,15 @@ def test_every_verdict_is_tried(models):  # noqa: F811
         assert {describe_verdict(kind, trial) for kind in KIND_NAMES} == tried, trial.id
 
 
+@pytest.mark.ci_cases(
+    "strength=1.5-cascade",
+    "faces=auto-compact",
+    "uncertainty=maps-compact",
+    "realtime=True-none",
+    "realtime=True-compact",
+    "realtime=True-seedvr2",
+    "reuse=False-distilled",
+)
 @pytest.mark.integration
 @pytest.mark.usefixtures("job")
 @pytest.mark.parametrize(("kind", "settings"), CASES)
@@ -239,6 +248,7 @@ def test_verdicts(model, settings, refusal, note):
     assert [note in sentence for sentence in resolved.notes] == [True] * bool(note)
 
 
+@pytest.mark.ci_cases("shots")
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("model", "settings", "refusal"),
@@ -252,7 +262,6 @@ def test_verdicts(model, settings, refusal, note):
     ],
     ids=["shots", "cuts", "flow", "best", "sd21", "deh264"],
 )
-@pytest.mark.sample(3)
 def test_bad_input_gets_one_verdict(job, model, settings, refusal):
     (job / "shots.toml").write_text("[[shot]]\nnumber = 2\nfidelity = 0.5\n")
     verdicts = collect_verdicts(model, settings)
@@ -276,6 +285,7 @@ def write_rotated_source(folder):
     write_rotated(folder / "in.mkv", 90)
 
 
+@pytest.mark.ci_cases("hdr-faces", "rotated-faces")
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("write", "settings", "refusal"),
@@ -339,6 +349,7 @@ def test_what_restore_chooses_is_not_checked():
     assert Runner().plan(replace(task, derived=frozenset({"fidelity"})), estimate=False).state == "planned"
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_kind_sets_its_own_strength_limit_in_one_entry(job, models, monkeypatch):  # noqa: F811
     monkeypatch.setitem(KINDS, "mine", replace(KINDS["distilled"], max_strength=1.25))
@@ -372,7 +383,6 @@ def test_a_users_upscaler_is_judged_by_its_attributes(job):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("kind", KIND_NAMES)
-@pytest.mark.sample(3)
 def test_a_loaded_model_has_the_capabilities_of_its_bundle(models, kind):  # noqa: F811
     options = UpscaleOptions(2, prefilter="lite-x2" if kind == "community" else None)
     loaded = osediff_video.load_upscaler(models[kind], options, device="cpu")

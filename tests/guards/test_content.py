@@ -51,9 +51,9 @@ def kept(result, clean, background):
     return (wanted * shown).sum() / (wanted * wanted).sum()
 
 
+@pytest.mark.ci_cases("red-2")
 @pytest.mark.parametrize("scale", [2, 4])
 @pytest.mark.parametrize("colour", [(220, 30, 30), (200, 40, 200)], ids=["red", "magenta"])
-@pytest.mark.sample(2)
 def test_a_ball_of_the_luma_of_the_grass_keeps_its_colour_and_draws_no_ghost(tmp_path, colour, scale):
     grass = flat(80, 110, 60) + 0.15 * (building() - 128)
     clean = [cv2.circle(grass.copy(), (6 + 6 * n, 60 - 3 * n), 3, colour, -1) for n in range(FRAMES)]
@@ -65,6 +65,7 @@ def test_a_ball_of_the_luma_of_the_grass_keeps_its_colour_and_draws_no_ghost(tmp
     assert abs(kept(result, earlier, grass)) < 0.08
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("slant", [0, 3])
 def test_rain_stays(tmp_path, slant):
     draw, sky, clean = np.random.default_rng(1), flat(90, 110, 140), []
@@ -76,6 +77,7 @@ def test_rain_stays(tmp_path, slant):
     assert kept(restored(tmp_path, noisy(clean)), clean, sky) > 0.6
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("scale", [2, 4])
 def test_faint_stars_stay_and_the_noise_goes(tmp_path, scale):
     night, points = flat(25, 28, 45), np.zeros((HEIGHT, WIDTH), np.float32)
@@ -85,6 +87,7 @@ def test_faint_stars_stay_and_the_noise_goes(tmp_path, scale):
     assert kept(result, clean, night) > 0.6 and result[SETTLED:].std(0).mean() < 0.3 * 4
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("step", [(0.6, 0), (-2, 1)])
 def test_faint_stars_stay_in_a_pan(tmp_path, step):
     night, (y, x) = flat(25, 28, 45), np.mgrid[:HEIGHT, :WIDTH]
@@ -96,6 +99,7 @@ def test_faint_stars_stay_in_a_pan(tmp_path, step):
     assert kept(restored(tmp_path, noisy(clean)), clean, night) > 0.6
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("contrast", [-25, 25], ids=["birds", "snow"])
 def test_small_fast_objects_stay(tmp_path, contrast):
     draw, sky = np.random.default_rng(3), flat(120, 140, 170)
@@ -104,6 +108,7 @@ def test_small_fast_objects_stay(tmp_path, contrast):
     assert kept(restored(tmp_path, noisy(clean)), clean, sky) > 0.6
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("guard", [None, False])
 def test_a_red_clock_does_not_show_its_previous_digit(tmp_path, guard):
     wall = flat(80, 105, 70)
@@ -114,6 +119,7 @@ def test_a_red_clock_does_not_show_its_previous_digit(tmp_path, guard):
     assert kept(result, clean, before) > 0.8 * kept(source, clean, before)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("controls", [NOISY, dict.fromkeys(NOISY, 0)], ids=["restoration", "clean"])
 @pytest.mark.parametrize("speed", [0, 1])
 def test_a_checkerboard_grows_no_stripes_or_colours(tmp_path, controls, speed):
@@ -125,6 +131,7 @@ def test_a_checkerboard_grows_no_stripes_or_colours(tmp_path, controls, speed):
     assert max(np.abs(cv2.blur(one, (2, 2))).mean() for one in error) < 2
 
 
+@pytest.mark.slow
 def test_a_noisy_checkerboard_does_not_turn_into_diagonal_hatching(tmp_path):
     board = flat(90, 90, 90) + 70 * (np.indices((HEIGHT, WIDTH)).sum(0) % 2)[..., None]
     restored(tmp_path, noisy([board] * FRAMES, 2))
@@ -133,6 +140,7 @@ def test_a_noisy_checkerboard_does_not_turn_into_diagonal_hatching(tmp_path):
     assert np.abs(cv2.blur(falling - rising, (8, 8))).mean() < 1
 
 
+@pytest.mark.slow
 def test_the_guard_does_not_undo_a_stage_of_the_user(tmp_path):
     class Mask(Stage):
         def run(self, frames):
@@ -166,8 +174,8 @@ EMPTY = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", EMPTY)
-@pytest.mark.sample(3)
 def test_the_guard_brings_back_no_speckles(tmp_path, name):
     frames = EMPTY[name]()
     change = restored(tmp_path, frames) - restored(tmp_path, frames, guard=False)
@@ -175,9 +183,9 @@ def test_the_guard_brings_back_no_speckles(tmp_path, name):
     assert (speckles > 3).mean() < 0.001
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("margins", [(36, 0), (0, 44), (21, 30)], ids=["letterbox", "pillarbox", "window"])
 @pytest.mark.parametrize("subtitle", [False, True])
-@pytest.mark.sample(3)
 def test_bars_do_not_hide_noise_from_auto(tmp_path, margins, subtitle):
     def found(frames, name):
         return estimate_damage(probe(write_clip(tmp_path / name, frames, rate=25)), model="lite-x2").controls(

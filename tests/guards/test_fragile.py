@@ -25,9 +25,9 @@ def doubled(folder, greys, controls):
     return np.array([255 * frame.values for frame in read(done.target)])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("speed", [0, 1])
 @pytest.mark.parametrize("controls", [Controls(), Controls(0.3, 0, 0.7, 0.4)], ids=["clean", "restoration"])
-@pytest.mark.sample(3)
 def test_a_checkerboard_gets_no_stripes_colours_or_ghosts(tmp_path, controls, speed):
     greys = np.random.default_rng(0).normal(110, 0.5, (40, SIDE, SIDE))  # equal frames would only be repeated
     for time, grey in enumerate(greys):
@@ -39,6 +39,7 @@ def test_a_checkerboard_gets_no_stripes_colours_or_ghosts(tmp_path, controls, sp
     assert 17 < board[-1].std() < 35  # between interpolation and square pixels
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "ceiling"), [("rain", 0.48), ("stars", 0.87)])
 def test_faint_content_stays_and_the_noise_goes(tmp_path, request, kind, ceiling):
     """A known failure: the network loses more than 40 % of the contrast, and relies on the guard."""

@@ -16,15 +16,14 @@ pytestmark = pytest.mark.integration
 SEED = 7
 CASES = [
     *((kind, "lite-x2", 2) for kind in KINDS),
-    ("focus pull", "lite", 4),
     ("blurred background", "lite-x2-small", 2),
-    *(pytest.param(kind, "lite", 4, marks=pytest.mark.slow) for kind in KINDS if kind != "focus pull"),
+    *((kind, "lite", 4) for kind in KINDS),
 ]
 KNOWN_FAILURES = {("resized combs", "lite"): 0.033}
 """The ceiling of the share of blocks that lose 2 dB."""
 
 
-@pytest.mark.sample(6)
+@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "model", "scale"), CASES)
 def test_no_scene_is_worse_than_lanczos(shared, tmp_path, request, kind, model, scale):
     scene = compose_scene(list_material(shared / "data", is_tuning=True), kind, SEED, scale)
@@ -34,6 +33,7 @@ def test_no_scene_is_worse_than_lanczos(shared, tmp_path, request, kind, model, 
     check_bound(request, harm.lost_blocks, 0.01, KNOWN_FAILURES.get((kind, model)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "scale"), [("lite-x2", 2), ("lite", 4)])
 def test_a_portrait_before_a_blurred_background_is_not_sharpened(shared, model, scale):
     scene = compose_scene(list_material(shared / "data", is_tuning=True), "blurred background", SEED, scale)

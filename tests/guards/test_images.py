@@ -128,7 +128,7 @@ def test_tiny_images(model):
         assert round_trip_excess(model, small(material.scene())[20 : 20 + height, 20 : 20 + width]) < 3
 
 
-@pytest.mark.slow
+@pytest.mark.ci_cases("lite-x2", "lite-x2-faithful", "lite-x2-fast", "lite-x2-small")
 def test_a_wide_image_is_alike_everywhere(model):
     period = 64 * model.scale
     result = model(np.tile(small(material.scene())[:24], (1, 63, 1))[:, :4000])

@@ -24,6 +24,7 @@ def truth(shared, request):
     return read_picture(shared / "data" / "val" / "kodak24" / f"kodim{request.param:02}.png")
 
 
+@pytest.mark.slow
 def test_coarse_grain_is_removed(truth):
     source = CASES["coarse"](resize(truth, 0.5))
     (result,) = load_upscaler("lite-x2")([source])
@@ -60,6 +61,7 @@ def test_a_tiny_or_flat_image_has_no_estimate(shape):
     assert estimate_image_damage(np.full((*shape, 3), 90, np.uint8)) is None
 
 
+@pytest.mark.slow
 def test_the_reported_flags_repeat_auto():
     image = CASES["coarse"](building(64, 64))
     model = load_upscaler("lite")
@@ -74,6 +76,7 @@ def grainy_edge():
     return CASES["coarse"](image)
 
 
+@pytest.mark.slow
 def test_best_adds_detail_on_contours_and_not_on_remaining_noise(grainy_edge, shared):
     too_little = Controls(denoise=0.2)._asdict()
     peer = shared / "data" / "peers" / "realesr-general-x4v3.safetensors"

@@ -59,6 +59,7 @@ def wall(count):
 DAMAGE = {"denoise": {"noise": 10}, "deblur": {"blur": 0.9}, "dehalo": {"sharpening": 1.5}, "deblock": {"crf": 34}}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("control", DAMAGE)
 def test_auto_comes_closer_to_the_truth_than_lanczos(tmp_path, control):
     clip, truth = recorded(tmp_path, filmed(8, 3), **DAMAGE[control])
@@ -66,6 +67,7 @@ def test_auto_comes_closer_to_the_truth_than_lanczos(tmp_path, control):
     assert error(result, truth) < error(lanczos, truth)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("control", "direction"), [("denoise", -1), ("deblur", 1), ("dehalo", -1)])
 def test_more_of_a_control_moves_the_contrast_of_detail_further(tmp_path, control, direction):
     clip, _ = recorded(tmp_path, filmed(6, 3), **DAMAGE[control])
@@ -74,6 +76,7 @@ def test_more_of_a_control_moves_the_contrast_of_detail_further(tmp_path, contro
     assert (direction * np.diff([np.abs(np.diff(result)).mean() for result in results]) > 0).all()
 
 
+@pytest.mark.slow
 def test_more_deblocking_keeps_less_of_the_codecs_error(tmp_path):
     clip, truth = recorded(tmp_path, filmed(6, 3), **DAMAGE["deblock"])
     pairs = (restored(clip, tmp_path, denoise=0, deblur=0, dehalo=0, deblock=amount) for amount in (0.1, 0.5, 0.9))
@@ -81,12 +84,14 @@ def test_more_deblocking_keeps_less_of_the_codecs_error(tmp_path):
     assert (np.diff(kept) < 0).all()
 
 
+@pytest.mark.slow
 def test_noise_goes_and_brightness_and_colour_stay(tmp_path):
     result, lanczos = restored(recorded(tmp_path, filmed(1, 0) * 12, noise=10)[0], tmp_path)
     assert flicker(result) < 0.5 * flicker(lanczos)
     assert all(abs(plane.mean()) < 0.5 for plane in np.split(result - lanczos, [HEIGHT, HEIGHT * 5 // 4], 1))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("blur", [0, 0.8])
 def test_denoise_0_keeps_grain(tmp_path, blur, below):
     result, lanczos = restored(recorded(tmp_path, filmed(1, 0) * 12, noise=5, blur=blur)[0], tmp_path, denoise=0)
@@ -95,6 +100,7 @@ def test_denoise_0_keeps_grain(tmp_path, blur, below):
     below(1 - kept, 0.3)
 
 
+@pytest.mark.slow
 def test_snow_is_not_noise(tmp_path):
     images, places = wall(10), np.random.default_rng(1).integers(0, (WIDTH, HEIGHT), (60, 2))
     for time, image in enumerate(images):
@@ -108,6 +114,7 @@ def test_snow_is_not_noise(tmp_path):
     assert result.mean() > 0.9 * lanczos.mean()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["gravel", "water"])
 def test_fine_texture_is_not_noise(tmp_path, kind, below):
     """Gravel passes by; water changes its shape."""
@@ -120,6 +127,7 @@ def test_fine_texture_is_not_noise(tmp_path, kind, below):
     below(1 - result / lanczos, 0.05)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("noise", [0, 8])
 def test_a_blurred_background_stays_blurred(tmp_path, noise, below):
     images = filmed(8, 3)
@@ -133,6 +141,7 @@ def test_a_blurred_background_stays_blurred(tmp_path, noise, below):
     below(result / true, 1.15)
 
 
+@pytest.mark.slow
 def test_a_thin_line_stays_in_noise(tmp_path):
     images = wall(10)
     for image in images:
@@ -144,6 +153,7 @@ def test_a_thin_line_stays_in_noise(tmp_path):
     assert result.mean() > 0.9 * lanczos.mean()
 
 
+@pytest.mark.slow
 def test_what_moves_leaves_no_ghost_on_a_wall(tmp_path):
     images = wall(10)
     for time, image in enumerate(images):
@@ -161,6 +171,7 @@ def test_a_noisy_still_shot_does_not_drift(tmp_path, count):
     assert error(result[-20:], truth[-20:]) < 1.03 * error(result[5:25], truth[5:25])
 
 
+@pytest.mark.slow
 def test_a_dark_noisy_clip(tmp_path, shared):
     result, lanczos = restored(shared / "cases/discs/dark_noise.mp4", tmp_path)
     assert flicker(result) < 0.5 * flicker(lanczos)
@@ -173,6 +184,7 @@ def test_a_jpeg_image(shared):
     assert psnr(luma(result), luma(truth)) > psnr(luma(lanczos), luma(truth))
 
 
+@pytest.mark.slow
 def test_a_sharpened_clip(tmp_path, shared):
     image = Image.open(shared / "cases/discs/meadow_original.png").convert("RGB")
     truth = av.VideoFrame.from_image(image).to_ndarray(format="yuv420p")[: image.height]
@@ -181,6 +193,7 @@ def test_a_sharpened_clip(tmp_path, shared):
     assert 10 * np.log10(after / before) < 0.5
 
 
+@pytest.mark.slow
 def test_scale_1_does_not_harm_sharp_compressed_video(tmp_path):
     images = filmed(6, 3)
     clip = write_clip(tmp_path / "in.mkv", images, codec="libx264", rate=25, options={"crf": "23", **PORTABLE})
@@ -189,6 +202,7 @@ def test_scale_1_does_not_harm_sharp_compressed_video(tmp_path):
     assert 20 * np.log10(error(planes(result), truth) / error(planes(clip), truth)) < 0.1
 
 
+@pytest.mark.slow
 def test_the_guard_puts_back_no_colour_noise(tmp_path, shared):
     result, _ = restored(shared / "cases/motion/dim_noise.mp4", tmp_path)
     chroma = result[4:].reshape(len(result) - 4, 6, -1)[:, 4:]

@@ -56,14 +56,33 @@ def awkward(kind):
     return images[:1] if kind == "one frame" else images
 
 
+@pytest.mark.ci_cases(
+    "lite-pan",
+    "lite-missed scene change",
+    "lite-letterbox",
+    "lite-faithful-pan",
+    "lite-faithful-duplicates",
+    "lite-faithful-one frame",
+    "lite-x2-fade",
+    "lite-x2-duplicates",
+    "lite-x2-one frame",
+    "lite-x2-faithful-flash",
+    "lite-x2-faithful-letterbox",
+    "lite-x2-faithful-one frame",
+    "lite-x2-fast-missed scene change",
+    "lite-x2-fast-duplicates",
+    "lite-x2-small-pan",
+    "lite-x2-small-flash",
+    "lite-x2-small-subtitle",
+)
 @pytest.mark.parametrize(
     "kind", ["pan", "fade", "flash", "missed scene change", "duplicates", "subtitle", "letterbox", "one frame"]
 )
-@pytest.mark.sample(17)
 def test_no_frame_is_worse_than_lanczos(tmp_path, model, kind):
     assert gains_db(tmp_path, awkward(kind), model, cuts="off").min() > 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("temporal", ["pixel", "latent"])
 def test_lite_at_x2_is_about_as_close_as_its_first_stage(tmp_path, temporal):
     lite, first = (
@@ -73,6 +92,7 @@ def test_lite_at_x2_is_about_as_close_as_its_first_stage(tmp_path, temporal):
     assert gains_db(tmp_path, images, lite, temporal=temporal).mean() > gains_db(tmp_path, images, first).mean() - 0.3
 
 
+@pytest.mark.slow
 def test_neighbours_add_detail_in_a_sharp_pan(tmp_path, model):
     """Of fine texture, which downscaling aliases and one frame cannot give back."""
     noise = np.random.default_rng(0).normal(0, 1, (HEIGHT + 10, WIDTH + 10))
@@ -82,8 +102,8 @@ def test_neighbours_add_detail_in_a_sharp_pan(tmp_path, model):
     assert with_them > without + 0.3
 
 
+@pytest.mark.ci_cases("lite-x2-faithful-40")
 @pytest.mark.parametrize("count", [40, pytest.param(500, marks=pytest.mark.slow)])
-@pytest.mark.sample(3)
 def test_a_still_shot_does_not_drift(tmp_path, model, count, below):
     """With a little noise: equal frames would only be repeated."""
     noise = np.random.default_rng(0).normal(0, 1.5, (count, HEIGHT, WIDTH, 1))

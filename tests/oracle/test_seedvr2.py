@@ -102,10 +102,10 @@ def files(tmp_path_factory):
     return write_files(tmp_path_factory.mktemp("seedvr2"), read_json("small_keys.json.gz"))
 
 
+@pytest.mark.ci_cases("f1 f5 f9 f14 t1 t2 t9 t33 faint")
 @pytest.mark.integration
 @pytest.mark.parametrize("names", ["f1 f5 f9 f14 t1 t2 t9 t33 faint", "wide"])
 @torch.no_grad()
-@pytest.mark.sample(1)
 def test_small_model(files, hub, tmp_path, monkeypatch, names):
     serve_files(hub.root, files)
     redirect_downloads(monkeypatch, hub.root, hub.address, tmp_path / "downloads")

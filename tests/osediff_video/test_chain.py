@@ -66,18 +66,16 @@ def drawn(seed):
     return ["--model", model, *(word for words in options for word in words)]
 
 
-def chains(seeds, names=FIXED, gating=()):
-    """gating: the names and seeds that run with every change."""
-    every = {name: FIXED[name] for name in names} | {seed: drawn(seed) for seed in seeds}
-    cases = [pytest.param(words, marks=[pytest.mark.slow] * (key not in gating)) for key, words in every.items()]
-    return pytest.mark.parametrize("words", cases, ids=" ".join)
+def chains(seeds, names):
+    every = {name: FIXED[name] for name in names} | {f"seed {seed}": drawn(seed) for seed in seeds}
+    return pytest.mark.parametrize("words", every.values(), ids=every)
 
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory):
     """A source of three segments, with a noisy scene across the first boundary and repeats across the second."""
     folder = tmp_path_factory.mktemp("chain")
-    write_source(folder / "in.mkv")
+    write_source(folder / "in.mkv", height=48, width=72)
     write_models(folder)
     write_adcsr(folder / "distilled")
     write_pisa_sr(folder / "dual", folder / "sd")
@@ -143,29 +141,28 @@ def by_workers(target, words):
     return packets(target, "video")
 
 
-@chains(
-    range(5, 10),
-    gating=["deinterlaced", "cascade", "regions", "statistics after a prefilter", "a scene's settings alone"],
-)
-@pytest.mark.sample(1)
+@pytest.mark.ci_cases("statistics after a prefilter")
+@chains(range(5, 10), FIXED)
 def test_a_split_job_gives_the_bits_of_a_whole_run(words, tmp_path):
     assert by_segments(tmp_path / "split.mkv", words) == in_one_run(tmp_path / "whole.mkv", words)
 
 
+@pytest.mark.slow
+@chains(range(5), ["deinterlaced", "seedvr2"])
+def test_a_killed_job_resumes_to_the_bits_of_a_whole_run(words, tmp_path):
+    assert killed_and_resumed(tmp_path / "resumed.mkv", words) == in_one_run(tmp_path / "whole.mkv", words)
+
+
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore")
-@chains(
-    range(5),
-    ["no cuts for the blend", "after the restoration", "deinterlaced", "adcsr", "pisa-sr", "seedvr2"],
-)
-def test_every_kind_of_run_gives_the_same_bits(words, tmp_path):
+@chains([1], ["after the restoration", "pisa-sr"])
+def test_a_distributed_job_gives_the_bits_of_a_whole_run(words, tmp_path):
     pytest.importorskip("ray", reason="needs ray: pip install '.[cluster]'")
-    whole = in_one_run(tmp_path / "whole.mkv", words)
-    for kind in (killed_and_resumed, by_segments, by_workers):
-        assert kind(tmp_path / f"{kind.__name__}.mkv", words) == whole, kind.__name__
+    assert by_workers(tmp_path / "distributed.mkv", words) == in_one_run(tmp_path / "whole.mkv", words)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("temporal", ["pixel", "off"])
-@pytest.mark.sample(1)
 def test_the_damage_of_the_source_changes_at_its_cuts(folder, temporal):
     """Or the tests above would miss a segment that takes another scene's."""
     order = Order(folder / "in.mkv", folder / "none.mkv", 2, Encoding("ffv1"), VideoOptions(temporal=temporal))

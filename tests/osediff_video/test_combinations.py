@@ -85,8 +85,8 @@ JOBS = {
 """The first nine rows combine the temporal modes and colour fixes with the other settings."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", JOBS)
-@pytest.mark.sample(2)
 def test_stopped_and_resumed_is_as_if_never_stopped(name, tmp_path):
     job = JOBS[name]
     source = SOURCES[job.source](tmp_path / "in.mkv")

@@ -18,7 +18,7 @@ from tests.support.devices import CHAINS, CUDA, FRAMES, HEIGHT, WIDTH, load_chai
 from tests.support.plain_resize import PlainResize
 from tests.support.train_recipes import ENVIRONMENT
 
-DEVICES = [pytest.param("cpu", marks=pytest.mark.slow), CUDA]
+DEVICES = ["cpu", CUDA]
 ONCE = ("compact/on_torch.py", "stages/grain.py")
 """Upload what lasts for a scene or a job: the restoration's weights, and the plate of grain."""
 
@@ -38,6 +38,8 @@ def interrupt(progress):
         raise KeyboardInterrupt
 
 
+@pytest.mark.integration
+@pytest.mark.ci_cases("standard-cpu")
 @pytest.mark.parametrize("device", DEVICES)
 @pytest.mark.parametrize("name", CHAINS)
 def test_a_chain_gives_the_frames_of_the_host(name, device, folder, tmp_path, monkeypatch):
@@ -47,6 +49,7 @@ def test_a_chain_gives_the_frames_of_the_host(name, device, folder, tmp_path, mo
     assert np.abs(made - expected).max() <= 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("device", DEVICES)
 @pytest.mark.parametrize("name", ["standard", "standard x2", "best", "sd21"])
 def test_a_resumed_job_gives_the_same_bits(name, device, folder, tmp_path, monkeypatch):

@@ -133,6 +133,7 @@ def plan_of(video, **options):
     return plan_video(Order(video, video.with_name("out.mkv"), 1, FAST, VideoOptions(**options)))
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_maps_of_a_video_are_asked_for_with_draws_and_seed(video, generator, tmp_path, monkeypatch):
     plan, written = plan_of(video, uncertainty=str(tmp_path), draws=3, seed=9, temporal="off"), []
@@ -141,6 +142,7 @@ def test_maps_of_a_video_are_asked_for_with_draws_and_seed(video, generator, tmp
     assert [(given[0].parent, given[3]) for given in written] == [(tmp_path, Draws(3, 9))] * 6
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize(("fix", "temporal", "expected"), [
     ("adain", "pixel", True), ("adain", "off", False), ("wavelet", "pixel", False),
@@ -168,6 +170,7 @@ def test_a_live_frame_does_not_wait_for_those_that_are_looked_at_beside_it(monke
     assert read_before_the_first(SimpleNamespace(mode=0)) == 1 < read_before_the_first(None)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_time_code_of_the_images_reaches_the_file(video, tmp_path):
     plan = plan_video(Order(video, tmp_path / "out.mov", 1, FAST, OFF))
@@ -189,6 +192,7 @@ def test_a_segment_lasts_four_seconds(rate, frames):
     assert VideoPlan.segment_frames.fget(SimpleNamespace(info=SimpleNamespace(frame_rate=rate))) == frames
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_source_that_changes_while_its_sound_is_copied_gives_no_result(video, tmp_path, monkeypatch):
     real = finalize.assemble
@@ -279,6 +283,7 @@ def test_freed_memory_is_given_back_now_and_then(video, monkeypatch, least_pixel
     assert len(calls) == times
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_each_frame_is_finished_as_its_shot_asks(video, tmp_path, generator, monkeypatch):
     (tmp_path / "shots.toml").write_text("[[shot]]\nstart = 0.1\nkeep_tones = true\n")
@@ -297,6 +302,7 @@ def test_the_motion_is_estimated_as_asked(video, tmp_path, monkeypatch, generato
     assert stage_of(usual, Motion).estimate is None
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_what_is_taken_up_later_is_as_if_all_had_been_read(tmp_path, generator):
     """The blend, steady colours and cuts look back; what they need is read again."""

@@ -53,6 +53,7 @@ def test_on_a_gpu_lite_blends_the_latent_of_every_frame_and_a_job_keeps_that(tmp
     assert "anchor frames" in found["choices"]["small card"]
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_cpu_obeys_the_batch_and_keeps_its_bits(clip, monkeypatch):
     batches = []

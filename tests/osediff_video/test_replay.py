@@ -52,7 +52,8 @@ def test_a_frame_is_replayed_in_few_operations_and_a_shortage_loses_none(tmp_pat
     assert owner == "ndarray"
 
 
-@pytest.mark.slow
+@pytest.mark.integration
+@pytest.mark.ci_cases("x4")
 @pytest.mark.parametrize("name", [name for name in CASES if name not in EAGER.split(",")])
 def test_every_kind_of_job_is_replayed_with_the_same_bits(tmp_path, name):
     check_replayed(*measure(tmp_path, f"eager,{name}"))
@@ -104,6 +105,7 @@ def test_a_caller_on_its_own_stream_gets_finished_results(device):
         assert torch.equal(upscale_frames(frames, model=model), expected)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("scale", [2, 4])
 def test_the_default_device_of_the_caller_changes_nothing(scale):
@@ -115,6 +117,7 @@ def test_the_default_device_of_the_caller_changes_nothing(scale):
     assert np.array_equal(made, expected)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_default_dtype_of_the_caller_changes_nothing():
     frames = draw_frames("short")

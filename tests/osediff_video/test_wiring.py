@@ -78,6 +78,7 @@ def test_the_content_of_a_named_file_is_part_of_the_job(video, tmp_path, name, c
     assert prints[0] != prints[1] == prints[2]
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_restart_begins_anew_and_another_format_is_not_gone_on_with(video, tmp_path):
     target = tmp_path / "out.mkv"
@@ -136,6 +137,7 @@ def test_the_first_frame_of_a_shot_has_its_text():
     assert [prompts.embed(n, False, sample_image(0)) for n in (0, 6, 7, 8, 9, 50)] == list("aabbcc")
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_part_ends_before_its_end(video, tmp_path):
     result = copy(video, tmp_path / "part.mkv", start_s=Fraction(1), end_s=Fraction(2))
@@ -161,6 +163,7 @@ def test_threads_and_workload_are_taken_over_and_a_device_is_not():
     assert before.changes(other) == ["device was cpu, is cuda"] and before.changes(other, mixed=True) == []
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_finished_result_is_of_its_source(tmp_path):
     source, times = tmp_path / "in.mkv", [512 * n for n in range(8)]

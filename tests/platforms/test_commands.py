@@ -47,6 +47,7 @@ def test_doctor_finds_the_kernel_and_no_problem():
     assert "with the kernel" in run("doctor")
 
 
+@pytest.mark.slow
 def test_every_name_stands_for_its_own_file_and_reaches_the_hook(tmp_path):
     write_y4m(Path("clip 1.y4m"), 1)  # what the first name would match as a pattern
     for number, name in enumerate(NAMES):
@@ -59,6 +60,7 @@ def test_every_name_stands_for_its_own_file_and_reaches_the_hook(tmp_path):
     assert not Path("clip 1_x2.mkv").exists()
 
 
+@pytest.mark.slow
 def test_wildcards_and_the_home_folder_are_expanded_around_brackets(tmp_path, monkeypatch):
     for name in ("HOME", "USERPROFILE"):
         monkeypatch.setenv(name, str(tmp_path))

@@ -8,6 +8,7 @@ from tests.support.media_files import packets, write_video
 from tests.support.motion import pan
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_two_processes_give_the_bits_of_one(tmp_path, monkeypatch):
     images, said = [pan(number) for number in range(30)], []

@@ -3,7 +3,8 @@
     python -m tests.support.io_faults FOLDER [--sources mkv ts] [--sample 20]
 
 Every run must end with the bits of an undisturbed one, or with one line, after which repeating gives those bits.
-It prints the counts and every run that breaks this rule. Needs Linux and a C compiler.
+It prints the counts and every run that breaks this rule. Without --sample, it tries some 3,400 faults.
+Needs Linux and a C compiler.
 """
 
 import argparse
@@ -199,7 +200,9 @@ def main():
     parser.add_argument("folder", type=Path, help="an empty folder to work in")
     parser.add_argument("--sources", nargs="+", choices=SOURCES, default=list(SOURCES))
     parser.add_argument("--kinds", nargs="+", choices=KINDS, default=KINDS)
-    parser.add_argument("--sample", type=int, help="so many faults of each kind and source, chosen with a fixed seed")
+    parser.add_argument(
+        "--sample", type=int, help="at most so many faults of each kind and source, chosen with a fixed seed"
+    )
     options = parser.parse_args()
     if not hasattr(ctypes.CDLL(None), "arm_faults"):
         preload_library(options.folder.resolve())
@@ -211,7 +214,8 @@ def main():
         for kind in options.kinds:
             chosen = [fault for fault in faults if fault.kind == kind]
             outcomes = Counter()
-            for fault in random.Random(name).sample(chosen, options.sample) if options.sample else chosen:
+            count = min(options.sample or len(chosen), len(chosen))
+            for fault in random.Random(name).sample(chosen, count):
                 outcome = sweep.try_fault(fault)
                 if outcome not in ("completed", "resumed"):
                     print(f"{name}, {fault}: {outcome}", flush=True)

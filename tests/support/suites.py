@@ -3,12 +3,9 @@
 import os
 import subprocess
 import sys
-from collections import defaultdict
 from pathlib import Path
 
 import pytest
-
-from tests.support.grids import choose_pairwise, choose_sample
 
 QUICK = "not gpu and not weights and not integration and not slow and not browser"
 OTHER_SUITES = ("gpu", "weights", "integration", "slow", "browser", "smoke")
@@ -31,27 +28,19 @@ def pytest_configure(config):
 
 
 @pytest.hookimpl(tryfirst=True)
-def pytest_collection_modifyitems(items):
-    """Leave most cases of a grid to the slow suite."""
-    for grid in group_cases(items, "pairwise"):
-        keep_cases(grid, choose_pairwise([item.callspec.params for item in grid]))
-    for grid in group_cases([item for item in items if not item.get_closest_marker("slow")], "sample"):
-        [count] = grid[0].get_closest_marker("sample").args
-        keep_cases(grid, choose_sample([item.callspec.params for item in grid], count))
-
-
-def group_cases(items, marker):
-    """Return the cases of each test that has a marker."""
-    grids = defaultdict(list)
+def pytest_collection_modifyitems(config, items):
+    """Mark the cases of a test as slow that its `ci_cases` does not name."""
+    unmatched = {}
     for item in items:
-        if item.get_closest_marker(marker):
-            grids[item.nodeid.partition("[")[0]].append(item)
-    return grids.values()
-
-
-def keep_cases(grid, chosen):
-    for item in (item for index, item in enumerate(grid) if index not in chosen):
-        item.add_marker("slow")
+        if marker := item.get_closest_marker("ci_cases"):
+            test = item.nodeid.partition("[")[0]
+            unmatched.setdefault(test, set(marker.args)).discard(item.callspec.id)
+            if item.callspec.id not in marker.args:
+                item.add_marker("slow")
+    names_a_case = any("[" in argument for argument in config.args)
+    stale = {test: sorted(names) for test, names in unmatched.items() if names}
+    if stale and not (names_a_case or config.getoption("lf", False)):
+        raise pytest.UsageError(f"ci_cases names cases that do not exist: {stale}")
 
 
 @pytest.hookimpl(wrapper=True)

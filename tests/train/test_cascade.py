@@ -69,6 +69,7 @@ def test_a_cascade_resumes_to_the_same_bits_and_continues_from_its_bundle(small,
     assert run(load_recipe(RECIPE.with_stem("lite-detail-faithful"), (*small, *start)), tmp_path / "more", print) == 1
 
 
+@pytest.mark.slow
 def test_a_recipe_without_a_shape_fine_tunes_a_cascade_and_outlives_its_start(small, trained, tmp_path):
     start = shutil.copytree(trained, tmp_path / "start")
     words = small[0], f"start.generator='{start}'", "data.holdout=1", "data.crop_px=32", "data.workers=0"
@@ -82,6 +83,7 @@ def test_a_recipe_without_a_shape_fine_tunes_a_cascade_and_outlives_its_start(sm
     assert not tuned.is_cascade and np.abs(tuned(images)[0].astype(int) - before(images)[0]).mean() < 0.5
 
 
+@pytest.mark.slow
 def test_uncertainty_is_drawn_over_the_result_with_the_latent_blend_too(trained, tmp_path):
     clip = write_clip(tmp_path / "in.mkv", pan(1, 18, 22))
     for name in ("pixel", "latent"):
@@ -91,6 +93,7 @@ def test_uncertainty_is_drawn_over_the_result_with_the_latent_blend_too(trained,
         assert np.abs(one - other).max() <= 1
 
 
+@pytest.mark.slow
 def test_a_job_computes_what_was_trained(small, trained, tmp_path, monkeypatch):
     images, model, seen = pan(3, 24, 32), load_upscaler(str(trained)), []
     clip, make_request = write_clip(tmp_path / "in.mkv", images, "bgr0"), Detail.make_request

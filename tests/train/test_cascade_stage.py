@@ -36,6 +36,7 @@ def small(tmp_path_factory):
     return tiny_plain_cascade(tmp_path_factory.mktemp("material"))
 
 
+@pytest.mark.slow
 def test_the_solid_loss_sees_what_the_decoder_does_to_a_border(small):
     recipe = load_recipe(RECIPE, (*small, "loss.solid=1"))
     stage, (low, high, _) = build_stage(recipe, CPU), DoubledSamples(recipe.data, 0, 1)[0]
@@ -52,6 +53,7 @@ def compute_losses(stage, recipe, step=1):
     return stage.losses("generator", Batch(low, high, [""], len(low), ItemRandom(0, range(1), CPU), step))
 
 
+@pytest.mark.slow
 def test_perceptual_losses_begin_at_their_step(small):
     recipe = load_recipe(RECIPE, (*small, "loss.shift=1", "loss.mesh=1", "loss.gradient=1", "loss.steepness=1"))
     stage = build_stage(recipe, CPU)
@@ -61,6 +63,7 @@ def test_perceptual_losses_begin_at_their_step(small):
     assert late >= {"lpips", "stipple", "shift", "mesh", "steepness"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("period", [4, 8])
 def test_the_shift_loss_sees_a_mesh_but_no_change_that_moves_with_the_picture(small, period):
     recipe = load_recipe(RECIPE, (*small, "loss.shift=1"))
@@ -159,6 +162,7 @@ def test_sharpening_steepens_an_edge_without_halos():
     assert np.abs(sharpened).max() <= 0.5 + 1e-6
 
 
+@pytest.mark.slow
 def test_sharpening_changes_only_the_ground_truth_of_training(small):
     plain, sharp = (load_recipe(RECIPE, (*small, f"data.shots.sharpen={amount}")).data for amount in (0, 1))
     before, after = (DoubledSamples(data, 0, 1)[0] for data in (plain, sharp))
@@ -191,6 +195,7 @@ def test_the_last_weight_takes_its_rate_although_adamw_moves_it(small):
     assert torch.allclose(last, torch.tensor(-0.01 * LATENT_RATE))
 
 
+@pytest.mark.slow
 def test_an_untrained_cascade_returns_its_input_and_every_layer_learns_from_the_second_step(small):
     recipe = load_recipe(RECIPE, small)
     stage = build_stage(recipe, CPU)

@@ -67,6 +67,7 @@ def closest(frame, references):
     return int(np.argmin([np.abs(frame.astype(float) - reference).mean() for reference in references]))
 
 
+@pytest.mark.slow
 def test_any_frames_of_a_video_are_those_of_reading_it_through(video):
     through = [frame.image for frame in VideoSource(probe(video)).frames()]
     if through[0].dtype == np.uint16:
@@ -81,6 +82,7 @@ def test_any_frames_of_a_video_are_those_of_reading_it_through(video):
             assert closest(frame, frames_of(24)) == first + number
 
 
+@pytest.mark.ci_cases("ten_bit.mp4", "mpeg4.avi", "transport.ts")
 @needs_decord
 def test_decord_and_pyav_give_the_same_frames(video):
     index = index_video(video)
@@ -165,6 +167,7 @@ def test_short_small_and_broken_videos_are_named_and_passed_over(tmp_path, caplo
         assert words in output
 
 
+@pytest.mark.slow
 def test_images_and_videos_are_mixed_by_their_share(folder, videos):
     config = DataConfig(folder=str(folder), clips=str(videos), clip_share=0.3, holdout=0, crop_px=32)
     samples = open_samples(config, 0, 400)

@@ -58,6 +58,7 @@ def test_a_run_resumes_to_the_same_bits_and_becomes_a_model(small, tmp_path):
     assert run(crisp, tmp_path / "crisp", said.append) == 1
 
 
+@pytest.mark.slow
 def test_a_shot_depends_on_its_number_alone_and_held_out_sources_stay_out(small, tmp_path):
     data = load_recipe(RECIPE, small).data
     elsewhere = dataclasses.replace(data, shots=dataclasses.replace(data.shots, folder=str(tmp_path)))

@@ -36,6 +36,7 @@ def folder(tmp_path_factory):
     return write_images(tmp_path_factory.mktemp("images"))
 
 
+@pytest.mark.slow
 def test_a_sample_is_a_crop_and_its_low_quality(folder):
     config = DataConfig(folder=str(folder), holdout=0, crop_px=32)
     sources = [cv2.imread(str(p), cv2.IMREAD_COLOR_RGB) for p in sorted(folder.glob("*.png"))]
@@ -157,6 +158,7 @@ def test_the_cache_is_bounded_forgets_the_oldest_and_stays_at_home(folder):
 # --- bad input ----------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_bad_images_are_named_and_the_next_is_drawn_from_the_same_dice(tmp_path, caplog):
     for number in range(6):
         save_image(tmp_path / f"{number}.png", number)
@@ -242,6 +244,7 @@ def test_samples_of_several_frames_come_from_stills_too(folder):
     assert torch.equal(sample.high, coded.high) and not torch.equal(sample.low, coded.low)
 
 
+@pytest.mark.slow
 def test_tones_are_varied_in_the_good_image_before_it_is_made_bad(folder):
     plain, varied = (
         DataConfig(str(folder), holdout=0, crop_px=32, mixture=LIGHT, tones=tones) for tones in (False, True)
@@ -259,6 +262,7 @@ def test_tones_are_varied_in_the_good_image_before_it_is_made_bad(folder):
     assert min(ranges) < 60 and max(ranges) > 240
 
 
+@pytest.mark.slow
 def test_drawings_are_of_the_dice_alone_and_as_frequent_as_asked(folder):
     config = DataConfig(str(folder), holdout=0, crop_px=32, drawn=0.5, mixture=LIGHT)
     samples = open_samples(config, seed=0, length=60)
@@ -274,6 +278,7 @@ def test_drawings_are_of_the_dice_alone_and_as_frequent_as_asked(folder):
     assert np.median((steps == 0).mean((1, 2, 3))) > 0.5  # and areas between them
 
 
+@pytest.mark.slow
 def test_video_is_one_frame_of_a_clip_that_went_through_a_video_encoder(folder, monkeypatch):
     coded = []
     monkeypatch.setattr(train.data.codec, "transcode", lambda clip, *how: coded.append(how) or transcode(clip, *how))

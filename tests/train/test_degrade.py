@@ -61,6 +61,7 @@ def assert_share(hits, expected):
 # --- what is drawn, against REFERENCE: Real-ESRGAN with the values of its authors ---------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_kernels_are_drawn_as_published():
     rng = np.random.default_rng(1)

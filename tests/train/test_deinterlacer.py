@@ -16,6 +16,7 @@ from train.small_networks.field_shots import FORMATS, record_shot, stack_planes
 pytestmark = pytest.mark.integration
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", FORMATS)
 def test_every_format_records_the_top_field_first(kind):
     shot = filmed(to_yuv(moments(1)[0]), np.random.default_rng(0), still=1)

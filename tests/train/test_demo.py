@@ -88,6 +88,7 @@ def test_the_base_holds_the_trained_networks(demo):
     assert same(load_unet(demo / "base").state_dict(), averaged(read_run(demo / "unet")))
 
 
+@pytest.mark.slow
 def test_only_adapters_and_the_first_layer_learn_and_vsd_moves_them(demo):
     with_vsd, without_vsd = (averaged(read_run(demo / name)) for name in ("with-vsd", "without-vsd"))
     moved = [name for name in with_vsd if not torch.equal(with_vsd[name], without_vsd[name])]
@@ -119,6 +120,7 @@ def test_a_loss_that_never_started_has_an_empty_chart():
     assert draw_chart("VSD", {"with VSD": {}}) != draw_chart("VSD", {"with VSD": {1: 1.0, 2: 0.5}})
 
 
+@pytest.mark.slow
 def test_the_control_finds_the_mask_that_undoes_a_blur():
     sharp = list(torch.rand(2, 3, 32, 32, generator=torch.Generator().manual_seed(0)) - 0.5)
     blurred = unsharp(sharp, 1.0, -0.5)

@@ -15,6 +15,7 @@ OF_OLDER_RECIPES = {"lite-one-stage": ("lite", ())}
 """It trains the generator for another start than the restoration network's, and so exports a model without it."""
 
 
+@pytest.mark.ci_cases("lite-lite-one-stage-settings0-changes0")
 @pytest.mark.parametrize(
     ("model", "recipe", "settings", "changes"),
     [

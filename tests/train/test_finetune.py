@@ -101,6 +101,7 @@ def test_pairs_teach_a_model_what_the_default_cannot_do(tmp_path, steps):
     assert read_bundle(Path("same")).config.files == config.files
 
 
+@pytest.mark.ci_cases("lite-x2-small-2-{denoise=0.2}", "lite-x2-fast-4-{}")
 @pytest.mark.parametrize(
     ("model", "scale", "controls"),
     [("lite-x2-small", 2, "{denoise=0.2}"), ("lite-x2-fast", 1, "{}"), ("lite-x2-fast", 4, "{}"), ("lite", 4, "{}")],
@@ -139,6 +140,7 @@ def test_the_best_checkpoint_is_exported_and_no_gain_is_said_plainly(tmp_path, s
     assert not card["held_out"]["helped"]
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_crops")
 def test_a_video_without_pairs_gives_a_multi_frame_model_within_the_time(tmp_path):
     frames = [np.roll(draw_picture(number // 14), number, 1) for number in range(42)]

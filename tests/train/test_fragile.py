@@ -48,6 +48,7 @@ def test_deinterlacing_keeps_each_frame_at_its_time():
     assert np.abs(deinterlaced(low, np.random.default_rng(0)) - np.float32(low))[1:-1].mean() < 1
 
 
+@pytest.mark.slow
 def test_the_mask_follows_crops_and_augmentation(recipe, monkeypatch):
     frames, mask = grey(), np.random.default_rng(0).random((FRAMES, 1, HEIGHT // 2, WIDTH // 2)) < 0.5
     frames[mask[:, 0].repeat(2, 1).repeat(2, 2), 0] = 200

@@ -34,6 +34,7 @@ def _as_in_a_terminal():
     signal.signal(signal.SIGINT, before)
 
 
+@pytest.mark.ci_cases("15")
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_a_signal_saves_a_checkpoint_that_resumes_to_the_same_bits(tmp_path, images, number):
     recipe = tiny(tmp_path, images, *SHORT, "loop.steps=3")
@@ -95,6 +96,7 @@ def test_the_command_exits_while_it_waits_for_a_worker(tmp_path, images, event):
     assert "again to resume" in errors.splitlines()[-1]
 
 
+@pytest.mark.slow
 def test_a_gpu_that_cannot_compute_is_passed_over_unless_it_is_named(tmp_path, images, monkeypatch, caplog):
     monkeypatch.setattr("image_core.device.choice.may_have_gpu", lambda: True)
     monkeypatch.setattr("image_core.device.choice.find_best_device", lambda: "cuda:99")
@@ -104,6 +106,7 @@ def test_a_gpu_that_cannot_compute_is_passed_over_unless_it_is_named(tmp_path, i
         run(tiny(tmp_path, images, "loop.device=cuda:99"), tmp_path / "other", quiet)
 
 
+@pytest.mark.ci_cases("bad2-True")
 @pytest.mark.parametrize(("bad", "stops"), [({1}, False), ({0, 1, 2, 3, 5}, False), ({1, 2, 3, 4, 5}, True)])
 def test_single_steps_that_are_not_finite_are_dropped(tmp_path, images, monkeypatch, caplog, bad, stops):
     real = GeneratorStage.losses
@@ -125,6 +128,7 @@ def test_single_steps_that_are_not_finite_are_dropped(tmp_path, images, monkeypa
     assert 0 < lines[0]["generator/pixel"] < 1
 
 
+@pytest.mark.slow
 def test_the_machine_stays_awake_for_every_step(tmp_path, images, monkeypatch):
     events = []
 

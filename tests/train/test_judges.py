@@ -31,6 +31,7 @@ def stage_of(recipe):
     return build_stage(recipe, CPU)
 
 
+@pytest.mark.slow
 def test_losses_are_those_of_the_recipe(tmp_path, images):
     for kind, distance in (("mse", F.mse_loss), ("charbonnier", charbonnier)):
         stage, batch = stage_of(tiny(tmp_path, images, f"loss.pixel={kind}", "loss.pixel_weight=0.7",
@@ -41,6 +42,7 @@ def test_losses_are_those_of_the_recipe(tmp_path, images):
         assert set(losses) == {"pixel", "latent"} and torch.allclose(losses["latent"], expected)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("balance", [True, False])
 def test_shares_are_balanced_only_when_asked(tmp_path, images, monkeypatch, balance):
     asked = []
@@ -50,6 +52,7 @@ def test_shares_are_balanced_only_when_asked(tmp_path, images, monkeypatch, bala
     assert asked == [0.2] * balance
 
 
+@pytest.mark.slow
 def test_distillation_is_as_the_recipe_says(recipe, monkeypatch):
     settings = ("vsd.from_step=5", "vsd.low=300", "vsd.high=310", "vsd.guidance=3.5", "vsd.negative_prompt='ugly'")
     stage, asked, texts = stage_of(recipe(*settings)), [], []
@@ -68,6 +71,7 @@ def test_distillation_is_as_the_recipe_says(recipe, monkeypatch):
     assert asked[0]["guidance"] == 3.5 and texts[-1] == ["ugly"]
 
 
+@pytest.mark.slow
 def test_judges_see_what_was_made(recipe, monkeypatch):
     """The critic the latent, the adversary the image beside the good one, and each moves in its own turn alone."""
     stage, batch, seen = stage_of(recipe("loss.adversarial=0.1")), batch_of(), {}
@@ -110,6 +114,7 @@ def test_the_critic_s_loss_moves_the_critic_alone():
     assert latent.grad is None and weight.grad is not None
 
 
+@pytest.mark.slow
 def test_the_critic_is_as_large_as_asked(recipe):
     sizes = [
         sum(p.numel() for p in stage_of(recipe(f"vsd.critic={kind}")).parts.score.parameters() if p.requires_grad)

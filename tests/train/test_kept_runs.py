@@ -25,12 +25,14 @@ pytestmark = pytest.mark.integration
 CPU = torch.device("cpu")
 
 
+@pytest.mark.slow
 def test_as_many_checkpoints_are_kept_as_asked(tmp_path, images):
     made = tiny(tmp_path, images, "loop.steps=5", "loop.checkpoint_every=1", "loop.keep=3", "loop.batch=1")
     run(made, tmp_path / "run", quiet)
     assert [path.name[-4:-3] for path in sorted((tmp_path / "run").glob("*.pt"))] == ["3", "4", "5"]
 
 
+@pytest.mark.slow
 def test_a_stopped_run_goes_on_to_the_same_bits(tmp_path, images, monkeypatch):
     steps, real = [], GeneratorStage.losses
     monkeypatch.setattr(GeneratorStage, "losses", lambda *words: steps.append(words[2].step) or real(*words))
@@ -42,6 +44,7 @@ def test_a_stopped_run_goes_on_to_the_same_bits(tmp_path, images, monkeypatch):
     assert same(learnt(tmp_path / "cut"), learnt(tmp_path / "whole"))
 
 
+@pytest.mark.slow
 def test_a_falling_rate_cannot_be_stretched(tmp_path, images):
     """Its length is part of the learning rate; a constant rate may go on for longer."""
     settings = ("loop.batch=1", "loop.checkpoint_every=1", "loop.schedule=cosine")
@@ -71,6 +74,7 @@ def averaged_run(images, tmp_path_factory):
     return made, folder / "run"
 
 
+@pytest.mark.slow
 def test_what_is_exported_is_the_average(averaged_run, tmp_path):
     made, folder = averaged_run
     content = read_run(folder)
@@ -83,6 +87,7 @@ def test_what_is_exported_is_the_average(averaged_run, tmp_path):
     assert '"summary": "mine"' in (out / "bundle.json").read_text()
 
 
+@pytest.mark.slow
 def test_a_start_takes_the_average(averaged_run, tmp_path, images):
     _, folder = averaged_run
     made = tiny(tmp_path, images, f"start.generator={folder.as_posix()!r}")

@@ -39,6 +39,7 @@ def backbone(request, tmp_path_factory):
     return request.param, path
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_lpips_is_the_packages_own_with_this_backbone(backbone, tmp_path, monkeypatch):
     name, path = backbone
@@ -143,6 +144,7 @@ def test_the_discriminator_is_small_bounded_and_judges_patches():
     assert difference[..., 0, 0].min() > 0 and difference[..., -1, -1].max() == 0
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_discriminator_learns_to_tell_sharp_from_soft():
     torch.manual_seed(0)

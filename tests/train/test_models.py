@@ -69,6 +69,7 @@ def averaged(folder, restorer):
     return restorer
 
 
+@pytest.mark.slow
 def test_the_lite_bundle_runs_like_the_trained_model(lite_runs, tmp_path):
     folder, recipe = lite_runs
     path = export_run(folder / "generator", recipe, tmp_path / "bundle", commit="abc", card={"table": [1, 2]})
@@ -87,6 +88,7 @@ def test_the_lite_bundle_runs_like_the_trained_model(lite_runs, tmp_path):
     assert torch.allclose(expected, result, atol=5e-3)  # the bundle holds float16: 3 digits of values up to 1
 
 
+@pytest.mark.slow
 def test_each_lite_stage_starts_where_the_last_ended(lite_runs):
     folder, recipe = lite_runs
     start = trainable(build_stage(recipe, torch.device("cpu")).modules["generator"])
@@ -99,6 +101,7 @@ def test_each_lite_stage_starts_where_the_last_ended(lite_runs):
     assert not start["generator.unet.conv_out.weight"].any()
 
 
+@pytest.mark.slow
 def test_the_autoencoder_stage_is_the_generator_with_a_silent_unet(lite_runs):
     folder, recipe = lite_runs
     prior = load_prior(folder / "prior")
@@ -150,6 +153,7 @@ def test_block_latent_is_white_and_the_untrained_generator_passes_it_through(ima
     assert torch.allclose(clean[0].flatten(1), latent, atol=1e-4)
 
 
+@pytest.mark.slow
 def test_the_full_model_becomes_a_bundle_and_the_published_layout(sd21_recipe, tiny_base, tmp_path):
     recipe = sd21_recipe
     run(recipe, tmp_path / "run", quiet)
@@ -169,6 +173,7 @@ def test_the_full_model_becomes_a_bundle_and_the_published_layout(sd21_recipe, t
         assert (base(image, embedding)[1] - expected).abs().max() > 1e-3  # it has learnt something
 
 
+@pytest.mark.slow
 def test_training_goes_on_from_the_published_layout(tiny_base, tiny_weights, images, tmp_path):
     """Written, read into a generator, written again: the same tensors."""
     start = f"start.generator={tiny_weights.as_posix()!r}"
@@ -241,6 +246,7 @@ def test_video_is_trained_on_with_a_loss_between_frames(tiny_base, images, tmp_p
     assert all(values["generator/warp"] > 0 and values["generator/vsd"] > 0 for values in messages)
 
 
+@pytest.mark.slow
 def test_bf16_keeps_the_last_layer_and_the_step_in_float32(tiny_base, images, tmp_path):
     recipe = tiny_sd21(tiny_base, images, tmp_path)
     restorer = build_sd21(recipe.sd21)
@@ -253,6 +259,7 @@ def test_bf16_keeps_the_last_layer_and_the_step_in_float32(tiny_base, images, tm
     assert seen == [(torch.float32, torch.float32)] and clean.dtype == torch.float32
 
 
+@pytest.mark.slow
 def test_draws_go_by_item_not_by_batch():
     device = torch.device("cpu")
     whole, tail = ItemRandom(3, range(4), device), ItemRandom(3, range(2, 4), device)

@@ -32,6 +32,7 @@ def test_the_defaults_are_the_papers():
     assert LossConfig() == LossConfig(pixel="mse", pixel_weight=1.0, lpips=0.0, latent=0.0, adversarial=0.0)
 
 
+@pytest.mark.slow
 def test_the_optimizers_follow_the_recipe(recipe, tmp_path, monkeypatch):
     """Learning rates of both turns along the schedule, weight decay, and gradients no longer than asked."""
     steps, told, real = [], [], torch.optim.AdamW.step
@@ -55,6 +56,7 @@ def test_the_optimizers_follow_the_recipe(recipe, tmp_path, monkeypatch):
     assert [values["step"] for values in told] == [1, 2, 3]
 
 
+@pytest.mark.slow
 def test_validation_sees_the_average(tmp_path, images, monkeypatch):
     seen = []
 
@@ -74,6 +76,7 @@ def test_validation_sees_the_average(tmp_path, images, monkeypatch):
     assert any(not torch.equal(weights[name], tensor) for name, tensor in content["average"].items())
 
 
+@pytest.mark.slow
 def test_another_seed_is_another_model(tmp_path, images):
     results = []
     for name, seed in (("a", 1), ("b", 2)):
@@ -83,6 +86,7 @@ def test_another_seed_is_another_model(tmp_path, images):
     assert not same(*results)
 
 
+@pytest.mark.slow
 def test_every_step_draws_its_own_noise(tmp_path, images, monkeypatch):
     items = []
 
@@ -102,6 +106,7 @@ def test_draws_of_different_purposes_differ():
     assert not torch.equal(one, other) and torch.equal(one, ItemRandom(0, [3, 4], CPU).normal("vsd/noise", (4,)))
 
 
+@pytest.mark.slow
 def test_half_precision_reaches_the_network_where_it_is_native(tmp_path, images, monkeypatch):
     kinds = set()
     real = GeneratorStage.losses

@@ -258,6 +258,7 @@ def write_source(folder, good, numbers, rate=25, change=lambda frame: resize(fra
     return DataConfig(clips=str(good), low=str(low), holdout=0, frames=3, crop_px=64)
 
 
+@pytest.mark.ci_cases("numbers0-25", "numbers3-25", "numbers5-26")
 @pytest.mark.parametrize(
     ("numbers", "rate"),
     [
@@ -269,7 +270,6 @@ def write_source(folder, good, numbers, rate=25, change=lambda frame: resize(fra
         (range(3, 80), 26),
     ],
 )
-@pytest.mark.sample(3)
 def test_videos_may_start_apart_or_be_sped_up(tmp_path, good, numbers, rate):
     (source,) = open_sources(write_source(tmp_path, good, numbers, rate)).training
     assert source.offset == -numbers.start
@@ -278,6 +278,7 @@ def test_videos_may_start_apart_or_be_sped_up(tmp_path, good, numbers, rate):
     assert measure_shift(read_excerpt(source, source.frames[5], 3, 2)) < 0.15
 
 
+@pytest.mark.ci_cases("source0-another cut", "source2-other pictures", "source4-blank")
 @pytest.mark.parametrize(
     ("source", "cause"),
     [
@@ -288,7 +289,6 @@ def test_videos_may_start_apart_or_be_sped_up(tmp_path, good, numbers, rate):
         ({"numbers": range(80), "change": lambda frame: resize(0 * frame, (64, 48))}, "blank"),
     ],
 )
-@pytest.mark.sample(3)
 def test_videos_with_other_frames_are_refused_with_the_cause(tmp_path, good, source, cause):
     with pytest.raises(RecipeError, match=rf"poor\.mp4.*{cause}"):
         open_sources(write_source(tmp_path, good, **source))

@@ -73,6 +73,7 @@ def test_captions_are_the_prompts_in_validation_too(recipe, photos, encoded, tmp
     assert encoded[0] in ("photo 0", "photo 1", "photo 2") and encoded[1:] == [NEGATIVE_PROMPT, "photo 3"]
 
 
+@pytest.mark.slow
 def test_without_either_the_run_warns_and_empties_the_negative_prompt(recipe, encoded, tmp_path, caplog):
     said = []
     run(recipe(), tmp_path / "run", lambda _: said.append(caplog.text))
@@ -100,6 +101,7 @@ def test_the_sources_of_prompts(setting, place, captioned, earlier, sources, rec
     assert prompts.sources == sources and len(notes) == 1
 
 
+@pytest.mark.slow
 def test_a_caption_comes_before_tags_and_a_crop_without_tags_has_the_empty_prompt(tiny_ram):
     prompts = TrainingPrompts(read_ram(tiny_ram / RAM_FILE), uses_captions=True)
     clips = torch.zeros(2, 3, 3, 32, 32)

@@ -121,6 +121,7 @@ def test_data_is_known_by_content_and_not_by_place(tmp_path):
     assert identify_files([large]) != before
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("has_digest", [True, False])
 def test_a_run_refuses_other_data_and_follows_a_moved_folder(tmp_path, has_digest):

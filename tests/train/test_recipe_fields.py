@@ -101,8 +101,8 @@ def learn(places):
     return learn
 
 
+@pytest.mark.ci_cases("loss.adversarial", "loss.grid", "loss.contours")
 @pytest.mark.parametrize("field", LEARNT)
-@pytest.mark.sample(16)
 def test_the_field_decides_what_is_learnt(field, learn):
     both, tried = LEARNT[field]
     assert tried.startswith(field + "=") and not same(learn(*both), learn(*both, tried))
@@ -121,6 +121,7 @@ def test_the_field_decides_the_shape(field):
         assert shapes[0] != shapes[1]
 
 
+@pytest.mark.slow
 def test_a_short_run_reports_its_steps_and_its_last_loss(places):
     folder, images, _ = places
     reports = []
@@ -131,6 +132,7 @@ def test_a_short_run_reports_its_steps_and_its_last_loss(places):
     assert {"step 1 of 2", "step 2 of 2"} <= set(activities)
 
 
+@pytest.mark.slow
 def test_what_is_written_and_when(places):
     folder, images, _ = places
     changes = ("loop.steps=6", "loop.checkpoint_every=1", "loop.keep=3", "loop.log_every=3")
@@ -143,6 +145,7 @@ def test_what_is_written_and_when(places):
     assert sum(path.stat().st_size for path in target.rglob("events*")) > 3 * 96 * 96  # the sample images
 
 
+@pytest.mark.slow
 def test_draws_from_the_posterior_are_learnt_from_unless_switched_off(places, tiny_base):
     folder, images, _ = places
     states = []

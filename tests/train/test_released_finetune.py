@@ -13,7 +13,6 @@ from train.finetune import finetune
 from train.state import read_run
 
 RELEASES = Path(__file__).parents[1] / "releases"
-INTEGRATION = ("lite", "lite-x2-small")
 
 
 def read_largest_weight():
@@ -21,12 +20,10 @@ def read_largest_weight():
     return max(weights.values(), key=torch.numel)
 
 
-@pytest.mark.parametrize(
-    "model",
-    [pytest.param(name, marks=pytest.mark.integration if name in INTEGRATION else pytest.mark.slow) for name in RUNS],
-)
+@pytest.mark.ci_cases("0.10.0-lite", "0.12.0-lite-x2-small", "0.14.0-lite")
+@pytest.mark.integration
+@pytest.mark.parametrize("model", RUNS)
 @pytest.mark.parametrize("release", sorted(folder.parent.name for folder in RELEASES.glob("*/finetune")))
-@pytest.mark.sample(4)
 def test_an_unfinished_run_resumes(release, model, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     with tarfile.open(RELEASES / release / "finetune" / f"{model}.tar.xz") as archive:

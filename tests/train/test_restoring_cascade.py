@@ -74,6 +74,7 @@ def frames_of(clip, model, scale, span=(), controls=STRONG, **video):
         return np.array([np.rint(frame.values * 255) for _, frame in build_pipeline(plan, upscaler).frames(*span)])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("controls", [{}, STRONG], ids=["auto", "given"])
 def test_untrained_it_returns_the_restored_image(untrained, controls):
     image = noisy(1)[0]
@@ -84,6 +85,7 @@ def test_untrained_it_returns_the_restored_image(untrained, controls):
     assert np.abs(result.astype(int) - to_eight_bit(resize_bicubic(doubled, 192, 256))).max() <= 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("controls", [{}, STRONG], ids=["auto", "given"])
 def test_untrained_it_returns_the_restored_video(untrained, tmp_path, controls, monkeypatch):
     monkeypatch.setattr(blend, "blend_plane", lambda own, *_: own)
@@ -96,6 +98,7 @@ def test_untrained_it_returns_the_restored_video(untrained, tmp_path, controls, 
     assert np.abs(frames_of(clip, untrained, 4, **unblended) - starts).max() <= 1
 
 
+@pytest.mark.slow
 def test_it_has_the_controls_and_tells_what_auto_finds(trained, tmp_path):
     clip = write_clip(tmp_path / "in.mkv", noisy(3))
     assert load_upscaler(trained).controls == CONTROLS

@@ -43,6 +43,7 @@ def test_three_recipes_in_one_command_are_not_trained_twice(chain, tmp_path):
     assert marks == {path: path.stat().st_mtime_ns for path in whole.rglob("*")}
 
 
+@pytest.mark.slow
 def test_runs_find_what_they_start_from_beside_themselves(chain, tmp_path, monkeypatch):
     files, whole = chain
     recipe = load_recipe(files[2])
@@ -71,6 +72,7 @@ def test_what_cannot_follow_is_said_before_anything_is_trained(chain, tmp_path):
         plan_runs([files[0], twin])
 
 
+@pytest.mark.slow
 def test_check_tries_a_recipe_whose_start_comes_from_the_one_before(chain, tmp_path):
     messages = osediff(*chain[0], "--output", tmp_path / "runs", "--check")
     assert messages.count("a step: ") == 3 and "\nprior:\n" in messages and "critic: " in messages

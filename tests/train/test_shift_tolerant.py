@@ -45,6 +45,7 @@ def smooth(shift=0):
     return torch.stack([torch.sin(x / 5), torch.cos(y / 7), torch.sin((x + y) / 9)])[None]
 
 
+@pytest.mark.slow
 def test_it_is_a_distance_whose_gradient_reaches_the_image_alone(package):
     distance = load_shift_tolerant("alex")
     image = smooth().requires_grad_(True)
@@ -78,6 +79,7 @@ def test_it_computes_what_the_package_computes(network, golden):
     assert load_shift_tolerant(network)(smooth(), -smooth()).item() == pytest.approx(golden, abs=1e-4)
 
 
+@pytest.mark.slow
 def test_a_recipe_learns_from_it(package, tmp_path):
     overrides = ("loss.lpips=0.6", "loss.lpips_network=st-alex", "loss.balance=true", "data.crop_px=40", "loop.steps=1")
     reports = []
@@ -117,6 +119,7 @@ def test_a_recipe_that_cannot_use_it_is_refused(tmp_path):
         tiny(tmp_path, tmp_path, "loss.lpips_network=st-alex", "loss.lpips_backbone=a.pth")
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not INSTALLED, reason="needs the extra train")
 @pytest.mark.parametrize("size", [(64, 64), (63, 70)])
 def test_the_accelerated_loss_differs_at_the_borders_only(size):

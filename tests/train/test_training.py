@@ -41,7 +41,6 @@ def full(tmp_path, images, prior):
     return lambda *more: tiny(tmp_path, images, f"start.prior={prior.as_posix()!r}", *ALL_TURNS, *more)
 
 
-@pytest.mark.slow  # a run that is stopped at a step, in this process, is in test_kept_runs
 def test_a_killed_run_ends_in_the_same_bits(full, tmp_path):
     """kill -9 while it trains, then the same recipe again: weights, all optimisers, average."""
     recipe = full("loop.steps=4", "loop.checkpoint_every=1", "loop.keep=9")
@@ -64,6 +63,7 @@ def test_a_killed_run_ends_in_the_same_bits(full, tmp_path):
     assert set(learnt(tmp_path / "cut")["optimizers"]) == {"generator", "critic", "discriminator"}
 
 
+@pytest.mark.slow
 def test_two_passes_accumulated_are_one_of_twice_the_size(tmp_path, images):
     steps = ("loop.steps=2", "loop.learning_rate=1e-4")
     for name, more in (("one", ("loop.batch=4",)), ("two", ("loop.batch=2", "loop.accumulate=2"))):
@@ -149,6 +149,7 @@ def test_processes_average_the_same_losses_in_whatever_order_they_computed_them(
     assert second.tell(1).items() >= {("luma", 2), ("lpips", 20)}
 
 
+@pytest.mark.slow
 def test_progress_is_written_down(tmp_path, images):
     messages = []
     recipe = tiny(tmp_path, images, "loop.sample_every=2", "loop.validate_every=4", "data.holdout=2")

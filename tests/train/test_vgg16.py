@@ -62,6 +62,7 @@ def test_the_loss_with_the_real_weights_ranks_blur_and_descends(monkeypatch):
     assert (loss(blurred - 0.01 * gradient.sign(), truths) < distances)[1:].all()
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.skipif(REAL_WEIGHTS is None, reason="needs `osediff-video models pull vgg16`")
 def test_int16_keeps_the_distance_and_the_direction_of_its_gradient():

@@ -31,6 +31,7 @@ def move_critic(score):
             parameter.add_(0.1 * torch.randn(parameter.shape, generator=draw))
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_one_unet_with_adapters_switched_equals_two(unet):
     one, two = vsd.Score(copy.deepcopy(unet), shared=True), vsd.Score(unet, shared=False)
@@ -99,6 +100,7 @@ def test_the_published_critic_trains_its_middle_block_alone(unet):
     assert moved == others
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_critic_step_lowers_its_loss_and_leaves_the_teacher(unet):
     score = vsd.Score(unet)

@@ -39,6 +39,7 @@ def ask(address, path, method="GET", cookie=""):
         return answer.status, answer.getheader("set-cookie", ""), answer.read()
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_every_route_needs_the_token_which_survives_a_restart(home, tmp_path):
     with running_gui(home, home, "--open") as address:
@@ -71,6 +72,7 @@ def test_every_route_needs_the_token_which_survives_a_restart(home, tmp_path):
     assert stat.S_IMODE(file.stat().st_mode) == 0o600
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_without_a_token_everybody_gets_in(home):
     with running_gui(home, home, "--no-token") as address:
@@ -78,6 +80,7 @@ def test_without_a_token_everybody_gets_in(home):
         assert ask(address, "/api/status")[0] == 200
 
 
+@pytest.mark.slow
 @pytest.mark.browser
 def test_a_second_start_opens_a_new_browser_and_its_bookmark_works(chromium, home, tmp_path):
     with running_gui(home, home) as address, looking(chromium, address) as owner:
@@ -111,6 +114,7 @@ def other_server():
         server.shutdown()
 
 
+@pytest.mark.slow
 @pytest.mark.browser
 def test_another_port_gets_nothing_that_lasts_and_the_owner_gets_in_after_a_restart(chromium, home, other_server):
     mock, received = other_server

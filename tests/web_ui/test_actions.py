@@ -74,6 +74,7 @@ CHOICES = {
 }
 
 
+@pytest.mark.ci_cases("model", "prefilter", "codec", "crf")
 @pytest.mark.integration
 @pytest.mark.parametrize("name", CHOICES)
 def test_the_command_shown_asks_for_what_the_page_does(name, tmp_path):

@@ -93,6 +93,7 @@ def test_a_batch_is_stopped_while_it_is_queued(root, action, moment, expected): 
         assert session.finish() == expected
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_cancelled_job_loses_its_frames_and_can_be_retried_after_a_restart(tmp_path):
     source = write_video(tmp_path / "in.mkv", [512 * n for n in range(130)], size=(16, 24))
@@ -122,6 +123,7 @@ def test_the_time_left_is_a_sum_or_absent():
     assert estimate_total([running]) and estimate_total([running, waiting(0)]) is None
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("is_finished", [False, True])
 def test_keep_both_names_what_differs(root, is_finished):  # noqa: F811

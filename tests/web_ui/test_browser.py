@@ -172,6 +172,7 @@ def test_several_dropped_files_are_queued_in_a_codec_that_the_browser_cannot_pla
     clear(page, "b.mkv")
 
 
+@pytest.mark.slow
 def test_the_handles_stand_on_the_strip_and_a_trimmed_result_lines_up_with_its_source(page, films):
     control(page, "Model").select_option("none")
     open_source(page, "clip.mp4", "x1")
@@ -189,6 +190,7 @@ def test_the_handles_stand_on_the_strip_and_a_trimmed_result_lines_up_with_its_s
     clear(page, "clip_x1.mp4")
 
 
+@pytest.mark.slow
 def test_a_job_is_cancelled_from_another_tab(page, chromium, served, films):
     open_source(page, "clip.mp4", "x3")
     with slow_jobs(films), looking(chromium, served) as other:
@@ -206,6 +208,7 @@ def test_a_job_is_cancelled_from_another_tab(page, chromium, served, films):
     assert not (films / "Restored/clip_x3.mp4").exists() and not job_folder(films / "Restored/clip_x3.mp4").exists()
 
 
+@pytest.mark.slow
 def test_the_keyboard_and_a_screen_reader_find_everything(page):
     open_source(page, "clip.mp4", "x4")  # which no other test has finished
     unnamed = page.evaluate(

@@ -62,6 +62,7 @@ def test_an_auto_slider_stands_at_its_value_and_a_nudge_starts_there(page, films
     assert float(slider.input_value()) == found and value.inner_text() == f"{found:.2f}"
 
 
+@pytest.mark.slow
 def test_rare_settings_are_folded_and_tell_when_they_are_set(page):
     open_source(page, "clip.mp4")
     assert page.locator("#settings h2:visible").all_text_contents() == ["Upscaling", "Restoration", "Picture", "Output"]

@@ -87,6 +87,7 @@ def test_the_crop_is_drawn_and_follows_the_mouse_and_the_keyboard(page):
     assert box(page, ".after")["x"] == box(page, "#view")["x"]
 
 
+@pytest.mark.slow
 def test_draw_starts_from_the_whole_frame_and_takes_a_finger(chromium, served):
     with looking(chromium, served, has_touch=True) as page:
         control(page, "Model").select_option("none")
@@ -103,8 +104,8 @@ def test_draw_starts_from_the_whole_frame_and_takes_a_finger(chromium, served):
         assert_crop(page, WIDTH - 40, HEIGHT, 40, 0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("crop", ["auto", "80x48+40+24"])
-@pytest.mark.sample(1)
 def test_a_cropped_job_lies_on_the_same_part_of_its_source(page, crop):
     control(page, "Model").select_option("none")
     open_source(page, "bars.mp4")

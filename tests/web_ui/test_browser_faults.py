@@ -24,6 +24,7 @@ from tests.support.ray_nodes import wait_until
 pytestmark = pytest.mark.browser
 
 
+@pytest.mark.slow
 def test_what_cannot_be_opened_is_one_line_above_the_picture(page, films, tmp_path):
     notice = page.locator("#notice")
     for words, said in (("broken.mp4", "broken.mp4: not a video"), ("../", "outside the"), ("no.mp4", "no such file")):
@@ -68,6 +69,7 @@ def test_wrong_settings_are_reported_beside_the_button(page):
     shown_in(page.locator("#summary"), "128x72")
 
 
+@pytest.mark.slow
 def test_a_file_name_stays_text(page):
     control(page, "Model").select_option("none")
     open_source(page, MARKUP, "x1")

@@ -38,6 +38,7 @@ def publish_best(files, site, tmp_path, monkeypatch):
         monkeypatch.setenv(name, str(value))
 
 
+@pytest.mark.slow
 def test_own_models_are_listed_by_their_names(chromium, tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_DATA_HOME", str(tmp_path))
     (films := tmp_path / "films").mkdir()
@@ -110,6 +111,7 @@ def test_a_model_is_downloaded_compared_and_chosen(chromium, tmp_path, monkeypat
             shown_in(page.locator("#model-about"), "The chain.")
 
 
+@pytest.mark.slow
 def test_the_list_shows_the_main_choices_below_their_picture(page):
     button(page, "Browse").click()
     until(page, "document.querySelector('#models img').naturalWidth > 0")
@@ -124,6 +126,7 @@ def test_the_list_shows_the_main_choices_below_their_picture(page):
     assert picture.bounding_box()["width"] < 390
 
 
+@pytest.mark.slow
 def test_standard_has_one_entry_and_says_what_runs_in_its_place(page):
     entries = page.locator("[name=model] option", has_text="Standard")
     about = page.locator("#model-about")

@@ -61,7 +61,7 @@ def unpack_queue(release, home):
     return queue
 
 
-@pytest.mark.sample(1)
+@pytest.mark.ci_cases("0.10.0")
 @pytest.mark.parametrize("release", ["0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0"])
 def test_the_queue_and_the_settings_of_a_release_are_kept(chromium, home, release):
     unpack_queue(release, home)
@@ -187,7 +187,7 @@ def test_a_hint_leaves_its_file_attached_and_a_bad_file_keeps_its_name(chromium,
         shown_in(page.locator("li.failed"), "Family/cut <b>.mov: not a video")
 
 
-@pytest.mark.sample(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("has_own_settings", [False, True])
 def test_a_hint_can_be_undone_after_its_result_is_made(chromium, home, has_own_settings):
     write_video(home / "tape.mkv", [0, 512], size=(480, 720), codec="ffv1")

@@ -304,6 +304,7 @@ def test_the_live_frame_is_the_paused_one_and_is_saved_in_its_shape(page, films)
         assert saved.size == (256, 72)
 
 
+@pytest.mark.slow
 def test_an_empty_end_is_the_end_and_own_settings_are_not_discarded_unasked(page):
     open_source(page, "clip.mp4")
     control(page, "to").fill("")
@@ -316,6 +317,7 @@ def test_an_empty_end_is_the_end_and_own_settings_are_not_discarded_unasked(page
     assert "clip.mp4" in dialog.value.message
 
 
+@pytest.mark.slow
 def test_on_a_phone_the_picture_stays_above_the_sliders(page):
     page.set_viewport_size({"width": 390, "height": 844})
     open_source(page, "clip.mp4")

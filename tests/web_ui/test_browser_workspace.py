@@ -40,6 +40,7 @@ def hold(page, path):
     return wait
 
 
+@pytest.mark.slow
 def test_the_live_frame_follows_the_settings_and_nothing_outdated_looks_current(page):
     control(page, "Model").select_option("none")
     open_source(page, MARKUP)
@@ -68,6 +69,7 @@ def test_the_live_frame_follows_the_settings_and_nothing_outdated_looks_current(
     until(page, "(video => video.duration > 5 && video.currentTime > 1.7)(document.querySelector('.after video'))")
 
 
+@pytest.mark.slow
 def test_a_source_that_the_browser_cannot_play_is_converted_and_blank_until_then(page, films, served):
     upscale(films / MARKUP, films / "tape.mkv", model="none", scale=1, encoding=Encoding("ffv1"))
     control(page, "Model").select_option("none")
@@ -88,6 +90,7 @@ def test_a_source_that_the_browser_cannot_play_is_converted_and_blank_until_then
     assert all(page.request.get(f"{served}/video?path={path}").status == 404 for path in ("letter.txt", "../a.mp4"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [3, pytest.param(1000, marks=pytest.mark.slow)])
 def test_a_folder_opens_and_is_queued_with_settings_by_file(page, films, count):
     (folder := films / f"<b>{count} tapes").mkdir()
@@ -120,6 +123,7 @@ def test_a_folder_opens_and_is_queued_with_settings_by_file(page, films, count):
     clear(page, "001.mp4")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [300, pytest.param(30_000, marks=pytest.mark.slow)])
 def test_a_large_folder_opens_and_survives_a_reload(page, films, count):
     (folder := films / f"{count} photographs of the whole family, with all holidays and birthdays").mkdir()

@@ -67,6 +67,7 @@ def test_the_gpu_is_measured_only_on_request(monkeypatch):
     assert [find_row(name, find_gpu=True)["needs"][1]["is_met"] for name in LARGE] == [True, True, True, False]
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_listing_does_not_import_torch():
     program = (

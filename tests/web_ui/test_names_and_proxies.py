@@ -61,6 +61,7 @@ def test_routine_is_no_warning_and_bars_are_offered_for_cropping(folders, tmp_pa
     assert "yuv422p" in warning and "Colour depth" in warning
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_preview_by_size_announces_only_the_model_that_runs(tmp_path):
     source, told = write_video(tmp_path / "in.mkv", [0, 512], size=(16, 24)), []

@@ -21,6 +21,7 @@ from tests.support.media_files import write_video
 MANUAL = Path(__file__).parents[2] / "docs" / "results.md"
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("controls", [{}, {"container": ".webm", "size": "x2", "name": "mine"}, {"preset": "old-film"}])
 def test_the_preview_has_the_settings_of_the_queued_job(tmp_path, controls):

@@ -62,6 +62,7 @@ class Gate:
         return PLAIN(request, held)
 
 
+@pytest.mark.slow
 def test_a_request_is_carried_out_and_verified(tmp_path, request_of):
     with Queue(tmp_path / "queue", PLAIN) as queue:
         entry = queue.add(request_of)
@@ -70,6 +71,7 @@ def test_a_request_is_carried_out_and_verified(tmp_path, request_of):
     assert len(read_times(tmp_path / "out.mkv")) == 130 and not job_folder(tmp_path / "out.mkv").exists()
 
 
+@pytest.mark.slow
 def test_paused_work_is_kept_over_a_restart_and_resumed(tmp_path, request_of):
     gate = Gate()
     with Queue(tmp_path / "queue", gate) as queue:
@@ -89,6 +91,7 @@ def test_paused_work_is_kept_over_a_restart_and_resumed(tmp_path, request_of):
         assert "130 frames, 30 of them made" in queue.listed()[0].lines[0]
 
 
+@pytest.mark.slow
 def test_what_ran_when_the_program_ended_goes_on_at_the_next_start(tmp_path, request_of):
     gate = Gate()
     gate.open.set()
@@ -104,6 +107,7 @@ def test_what_ran_when_the_program_ended_goes_on_at_the_next_start(tmp_path, req
     assert not Queue(tmp_path / "queue", PLAIN).entries and (tmp_path / "out.mkv").is_file()
 
 
+@pytest.mark.slow
 def test_what_another_version_queued_or_a_disk_damaged_is_shown_and_waits_for_a_word(tmp_path, request_of):
     folder = tmp_path / "queue"
     first = Queue(folder, PLAIN)
@@ -124,6 +128,7 @@ def test_what_another_version_queued_or_a_disk_damaged_is_shown_and_waits_for_a_
     assert [path.name for path in folder.glob("0*.json")] == ["000001.json"]
 
 
+@pytest.mark.slow
 def test_a_cancelled_request_leaves_nothing_behind_and_touches_nothing_else(tmp_path, request_of, video):
     gate, before = Gate(), video.read_bytes()
     with Queue(tmp_path / "queue", gate) as queue:
@@ -137,6 +142,7 @@ def test_a_cancelled_request_leaves_nothing_behind_and_touches_nothing_else(tmp_
     assert sorted(path.name for path in tmp_path.iterdir()) == ["in.mkv", "queue"] and video.read_bytes() == before
 
 
+@pytest.mark.slow
 def test_a_request_that_replaces_a_failed_one_takes_over_its_unfinished_work(tmp_path, request_of):
     def fail_late(request, progress):
         def report(now):
@@ -159,6 +165,7 @@ def test_a_request_that_replaces_a_failed_one_takes_over_its_unfinished_work(tmp
     assert not restarted.listed() and not job_folder(tmp_path / "out.mkv").exists()
 
 
+@pytest.mark.ci_cases("True")
 @pytest.mark.parametrize("is_restore", [False, True])
 def test_unfinished_work_with_other_settings_is_discarded_only_on_request(tmp_path, request_of, is_restore):
     def stop_late(now):
@@ -184,6 +191,7 @@ def test_unfinished_work_with_other_settings_is_discarded_only_on_request(tmp_pa
     assert len(read_times(folder / "out.mkv")) == 130
 
 
+@pytest.mark.slow
 def test_a_cancelled_request_that_never_began_discards_no_work_of_others(tmp_path, request_of):
     theirs = job_folder(tmp_path / "out.mkv")
     theirs.mkdir()
@@ -196,6 +204,7 @@ def test_a_cancelled_request_that_never_began_discards_no_work_of_others(tmp_pat
     assert (theirs / "manifest.json").read_text() == "{}"
 
 
+@pytest.mark.slow
 def test_a_file_replaced_while_queued_is_not_worked_on(tmp_path, request_of, video):
     queue = Queue(tmp_path / "queue", PLAIN)
     queue.add(request_of)
@@ -208,6 +217,7 @@ def test_a_file_replaced_while_queued_is_not_worked_on(tmp_path, request_of, vid
     assert len(read_times(tmp_path / "out.mkv")) == 5
 
 
+@pytest.mark.slow
 def test_one_failure_does_not_stop_the_others(tmp_path, request_of, video, capsys):
     write_video(video, [0, 512], size=(16, 24))
 
@@ -279,6 +289,7 @@ def test_a_damaged_source_keeps_its_result_until_the_damage_is_accepted(tmp_path
         assert "accept" not in actions.listed()[0]["actions"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("restores", [False, True])
 def test_accepting_the_damage_of_a_real_job_computes_nothing_again(tmp_path, video, request_of, restores):
     video.write_bytes(video.read_bytes()[: video.stat().st_size * 2 // 3])

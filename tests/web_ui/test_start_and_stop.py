@@ -40,6 +40,7 @@ def test_of_two_starts_at_once_one_serves_and_the_other_opens_it(home, tmp_path)
     assert len((tmp_path / "opened").read_text().split()) == 1
 
 
+@pytest.mark.slow
 def test_ctrl_c_during_a_preview_prints_nothing_and_answers_the_browser(home):
     shutil.copy(ROOT / "samples/birthday.mp4", home)
     controls = {"size": "x8", "options.slow_motion": "8"}  # minutes of work, which nobody must wait for

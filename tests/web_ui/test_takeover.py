@@ -182,6 +182,7 @@ def test_a_source_outside_the_home_folder_keeps_one_folder_unless_that_is_taken(
     assert queue_photos(home, queue, second) == [Path("DCIM/p.png"), second.relative_to(second.anchor)]
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_result_under_the_whole_path_of_its_source_still_counts(home, monkeypatch):
     monkeypatch.chdir(home.parent / "data")

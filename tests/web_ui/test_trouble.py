@@ -87,7 +87,7 @@ STEPS = [
 ]  # fmt: skip
 
 
-@pytest.mark.sample(13)
+@pytest.mark.ci_cases("cli.web_ui.work.Restorer.finish-error1", "cli.web_ui.queue.Queue._list_outdated-error1")
 @pytest.mark.parametrize("error", [OSError(errno.ENAMETOOLONG, "File name too long"), RuntimeError("injected")])
 @pytest.mark.parametrize("step", [*STEPS, "cli.web_ui.queue.Reports.update", "cli.web_ui.queue.write_entry"])
 def test_an_error_at_any_step_fails_that_job_alone(root, monkeypatch, step, error):
@@ -192,6 +192,7 @@ def test_folders_of_one_name_stay_apart_after_clearing_and_a_restart(root, monke
     assert len({place.parent for place in places}) == 3
 
 
+@pytest.mark.slow
 def test_the_dialog_names_the_file_that_is_lost_and_the_command_replaces_nothing(root):
     with started(root) as session:
         session.add("a.mp4")
@@ -259,6 +260,7 @@ def test_a_preset_keeps_full_hd_and_a_smaller_size_is_named_as_unused(root):
         assert "720p is not used" in session.plan("hd.mp4", size="720p")["warnings"][0]
 
 
+@pytest.mark.slow
 def test_automatic_values_are_those_of_the_present_settings(root):
     shutil.copyfile(SAMPLE, root / "sample.mp4")
     with started(root) as session:
@@ -268,6 +270,7 @@ def test_automatic_values_are_those_of_the_present_settings(root):
         assert session.plan("sample.mp4", model="lite-x2", size="x1")["restoration"] == after_another
 
 
+@pytest.mark.slow
 def test_messages_have_the_words_of_the_form(root):
     with started(root) as session:
         plan = session.plan("a.mp4", codec="prores")

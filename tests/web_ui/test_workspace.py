@@ -149,6 +149,7 @@ def test_fields_are_examined_once_until_the_file_changes(root, monkeypatch):
     assert len(calls) == 2
 
 
+@pytest.mark.ci_cases("2")
 @pytest.mark.integration
 @pytest.mark.parametrize("scale", [2, 4])
 def test_the_live_frame_is_the_first_of_a_job_that_starts_there(tmp_path, scale, monkeypatch):

@@ -35,12 +35,14 @@ def video_by(model):
     return list(upscale_frames(frames, model=load_upscaler(str(model), device="cpu", precision="fp32")))
 
 
+@pytest.mark.ci_cases("lite-x2-fast", "lite-x2-small")
 @pytest.mark.integration
 @pytest.mark.parametrize("model", BUNDLED)
 def test_a_renamed_copy_gives_the_same_bits(model, tmp_path):
     assert np.array_equal(video_by(copy_of(model, tmp_path / "mine", name="mine")), video_by(model))
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_mix_without_the_second_model_is_the_first(tmp_path):
     mixed = mix_models(find_model("lite"), find_model("lite-faithful"), 0, tmp_path / "mine")
@@ -54,6 +56,7 @@ def test_a_mix_is_described_like_the_nearer_model(tmp_path):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_generator_that_was_fine_tuned_alone_mixes_with_its_cascade(tmp_path):
     mixed = mix_models(find_model("lite"), write_plain(tmp_path / "tuned"), 0.5, tmp_path / "mine")

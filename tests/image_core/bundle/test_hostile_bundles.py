@@ -68,6 +68,7 @@ def test_a_hostile_bundle_is_refused_in_one_line(name, tiny_bundle, tmp_path):
     assert len(message.splitlines()) == 1 and len(message) < 1000 and "weights_only" not in message
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", HARMLESS)
 def test_what_is_not_used_changes_nothing(name, tiny_bundle, tmp_path, expected):
     assert np.array_equal(upscale(copied(tiny_bundle, tmp_path, HARMLESS[name])), expected)

@@ -91,6 +91,7 @@ def test_a_workload_that_a_job_began_with_is_kept(million):
     assert million.plan(SMALL, OPTIONS) == Workload(1, None)
 
 
+@pytest.mark.slow
 def test_results_do_not_depend_on_the_order_of_files(generator, monkeypatch):
     monkeypatch.setattr(
         "image_core.device.memory.free_bytes", lambda _: 10**8
@@ -107,6 +108,7 @@ def test_results_do_not_depend_on_the_order_of_files(generator, monkeypatch):
     assert all(np.array_equal(results[0][shape], results[1][shape]) for shape in results[0])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "error",
     [
@@ -118,7 +120,6 @@ def test_results_do_not_depend_on_the_order_of_files(generator, monkeypatch):
     ],
     ids=["cuda", "cpu", "mps", "cudnn", "numpy"],
 )
-@pytest.mark.sample(3)
 def test_a_shortage_on_any_device_steps_down(generator, error):
     output = []
     model = upscaler(Greedy(generator, 300 * 300, error), batch=4)
@@ -142,6 +143,7 @@ def test_other_errors_are_no_shortage(generator):
         model(sample_images(1, 16, 16))
 
 
+@pytest.mark.slow
 def test_threads_share_one_model_one_at_a_time(generator):
     """Two threads meet one shortage: the ladder is gone down once, and nobody works beside anybody."""
     busy = []
@@ -259,6 +261,7 @@ def test_a_tagger_without_room_is_said(tiny_bundle):
         Prompter(prompts, stuck, "").tags(image)
 
 
+@pytest.mark.slow
 def test_a_prompt_of_ones_own_does_not_keep_the_text_encoder(tiny_bundle, monkeypatch, tmp_path):
     from image_core.upscalers.load import load_bundle
 

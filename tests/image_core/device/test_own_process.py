@@ -47,6 +47,7 @@ assert gc.isenabled() and not any(ring() for ring in rings)
     subprocess.run([sys.executable, "-c", code], check=True)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="policies are Linux's")
 @pytest.mark.parametrize(("before", "after"), [("OTHER", "BATCH"), ("IDLE", "IDLE")])
 def test_threads_take_long_turns_unless_the_user_chose_otherwise(before, after):
@@ -61,6 +62,7 @@ assert ThreadPoolExecutor().submit(os.sched_getscheduler, 0).result() == os.SCHE
     subprocess.run([sys.executable, "-c", code], check=True)
 
 
+@pytest.mark.slow
 def test_a_command_that_loaded_triton_ends_without_leak_warnings():
     if importlib.util.find_spec("triton") is None:
         pytest.skip("Triton is not installed")

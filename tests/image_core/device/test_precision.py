@@ -44,9 +44,9 @@ def overflowing(generator):
     return model
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [{}, {"color_fix": "adain"}, {"color_fix": "wavelet"}, {"keep_tones": True},
                                      {"tile_px": 256, "color_fix": "adain"}], ids=str)  # fmt: skip
-@pytest.mark.sample(2)
 def test_what_runs_over_in_half_precision_is_made_again_and_said_once(overflowing, options):
     messages = []
     model = half(overflowing, messages, **options)

@@ -41,10 +41,9 @@ def apart(first, second):
     return np.abs(first.astype(int) - second).max()
 
 
-@pytest.mark.pairwise
+@pytest.mark.ci_cases("{'tiny_decoder': True}-size1")
 @pytest.mark.parametrize("size", [(129, 128), (128, 129), (200, 72), (40, 203)])
 @pytest.mark.parametrize("options", [{}, {"guidance": 2.0, "adaptive": True}, {"tiny_decoder": True}], ids=str)
-@pytest.mark.sample(3)
 def test_strips_give_the_result_of_the_whole_image(tiny_bundle, tmp_path, size, options):
     if "tiny_decoder" in options:
         options = {"tiny_decoder": str(write_tiny(tmp_path / "tiny"))}
@@ -55,6 +54,7 @@ def test_strips_give_the_result_of_the_whole_image(tiny_bundle, tmp_path, size, 
     assert apart(np.stack(whole(images)), np.stack(parts(images))) <= 1
 
 
+@pytest.mark.slow
 def test_uncertainty_in_strips_is_that_of_the_whole_image(tiny_bundle):
     [image] = sample_images(1, 136, 72)
     whole, parts = (
@@ -63,6 +63,7 @@ def test_uncertainty_in_strips_is_that_of_the_whole_image(tiny_bundle):
     assert whole.max() > 0.5 and np.abs(whole - parts).max() < 0.05
 
 
+@pytest.mark.slow
 def test_as_published_short_of_memory_is_as_with_enough(tagging_bundle):
     [image], wish, model = sample_images(1, 136, 72), AsPublished(process_px=64), loaded(tagging_bundle)
     whole = upscale_as_published(model, image, wish)
@@ -85,6 +86,7 @@ def shift_each_call(model):
     return calls
 
 
+@pytest.mark.slow
 def test_tiles_keep_the_tones_of_the_input_whatever_the_model_does_to_each(tiny_bundle):
     model, sky = loaded(tiny_bundle, color_fix="none", tile_overlap_px=32), np.full((136, 300, 3), 150, np.uint8)
     sky[:, :128] = 0
@@ -94,6 +96,7 @@ def test_tiles_keep_the_tones_of_the_input_whatever_the_model_does_to_each(tiny_
     assert len(calls) == 6 and np.abs(error).max() < 0.5
 
 
+@pytest.mark.slow
 def test_a_shortage_takes_strips_first_and_tiles_last(tiny_bundle):
     planner, size = loaded(tiny_bundle).planner, (720, 1280)
     ladder = [Workload(1, None)]
@@ -209,6 +212,7 @@ def test_a_shortage_on_a_card_offloads_all_strips_before_it_takes_tiles(monkeypa
     assert planner.lower(FULL_HD, second).in_strips is False
 
 
+@pytest.mark.slow
 def test_progress_in_strips_goes_from_nothing_to_all(tiny_bundle):
     model, shares = loaded(tiny_bundle, **TILES), []
     model.progress = shares.append

@@ -23,6 +23,7 @@ def test_a_measurement_holds_on_its_own_machine_alone(tmp_path, monkeypatch):
     assert read_tuned() is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "model",
     [
@@ -31,7 +32,6 @@ def test_a_measurement_holds_on_its_own_machine_alone(tmp_path, monkeypatch):
         "lite 515f9b635f9c01ca float32 openvino-int8 2026.2.0",
     ],
 )
-@pytest.mark.sample(1)
 def test_a_job_that_openvino_began_goes_on(model, tmp_path):
     def stop(progress):
         if progress.frames == 25:

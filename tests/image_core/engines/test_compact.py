@@ -108,6 +108,7 @@ def test_the_gates_can_renew_the_samples_and_keep_the_detail_between_them(monkey
     assert torch.allclose(made[:, 4:], step.to_bands(previous)[:, 4:], atol=1e-3)
 
 
+@pytest.mark.ci_cases("kernel-size0", "kernel-size1")
 @pytest.mark.parametrize("size", [(1, 1), (17, 23)])
 @pytest.mark.parametrize("engine", ["kernel", pytest.param("vulkan", marks=pytest.mark.integration)])
 def test_engines_give_the_images_of_torch(model, engine, size, monkeypatch):

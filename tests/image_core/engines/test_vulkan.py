@@ -111,10 +111,10 @@ def test_one_graph_serves_all_controls_with_one_upload_and_one_download(driver, 
     assert not any("CPU" in note for note in notes)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("tile_px", [None, 128])
 @pytest.mark.usefixtures("driver")
-@pytest.mark.sample(1)
 def test_lite_matches_the_cpu_whole_and_in_strips(tile_px):
     notes = []
     on_gpu = load_upscaler("lite", UpscaleOptions(tile_px=tile_px), engine="vulkan", report=notes.append)
@@ -123,10 +123,10 @@ def test_lite_matches_the_cpu_whole_and_in_strips(tile_px):
     assert not any("CPU" in note for note in notes)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("architecture", ["Compact", "SPAN", "normalized SPAN"])
 @pytest.mark.usefixtures("driver")
-@pytest.mark.sample(1)
 def test_community_architectures_match_the_kernel(architecture):
     from image_core.engines.vulkan.runtime import Graph
 

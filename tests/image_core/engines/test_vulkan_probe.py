@@ -113,6 +113,7 @@ def test_the_answer_is_remembered_until_the_driver_changes(install, tmp_path, mo
     assert (tmp_path / "starts").read_text() == ".."
 
 
+@pytest.mark.slow
 def test_doctor_tries_the_drivers_again(install, tmp_path):
     install(KILLED)
     load_probe()

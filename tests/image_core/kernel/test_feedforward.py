@@ -32,8 +32,8 @@ def bindings():
     return [Binding(Kernel(path, kind)) for kind, path in paths.items() if path.exists()]
 
 
+@pytest.mark.ci_cases("compact x4", "compact x3, 24 wide")
 @pytest.mark.parametrize("name", NETWORKS)
-@pytest.mark.sample(2)
 def test_every_library_size_and_thread_count_gives_the_image_of_torch(name):
     own = NETWORKS[name]()
     network = TorchNetwork(own.state_dict(), name)

@@ -70,6 +70,7 @@ def test_a_missing_added_or_misshapen_tensor_is_not_covered():
         assert not is_generator_covered(autoencoder, unet | {name: array[None]})
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("width", [32, 40])
 def test_a_bundle_of_another_shape_needs_torch_only_for_an_odd_width(tmp_path, width):

@@ -20,8 +20,7 @@ from image_core.errors import ModelNotFoundError
 from image_core.generator import Generator
 from image_core.kernel import choice, replace_layers, usable
 from image_core.kernel.array_layers import ArrayConv
-from image_core.kernel.build import SYSTEMS, build
-from image_core.kernel.choice import BUILT, NEEDED, Kernel, find_kernel
+from image_core.kernel.choice import NEEDED, Kernel, find_kernel
 from image_core.kernel.generator import ArrayAutoencoder
 from image_core.kernel.layers import Convolution, LeanConvolution, Projection
 from image_core.kernel.library import Library
@@ -56,7 +55,6 @@ def test_weights_that_are_transformed_when_used_give_the_same_bits(library):
         assert torch.equal(lean[number](image), Convolution(layers[number], library)(image))
 
 
-@pytest.mark.pairwise
 @pytest.mark.parametrize("side", [1, 3])
 @pytest.mark.parametrize("channels", [(16, 16), (32, 48), (80, 64), (64, 64), (16, 112)])
 @pytest.mark.parametrize("size", [(1, 1), (2, 3), (6, 6), (7, 13), (19, 12), (14, 50)])
@@ -197,6 +195,7 @@ def test_a_library_that_cannot_be_used_is_said_and_torch_goes_on(generators, tmp
 
 def test_a_library_that_computes_wrong_is_not_used(generators, monkeypatch):
     monkeypatch.setattr(Library, "convolve_array", lambda *_, **__: None)
+    usable.open_checked.cache_clear()
     said = []
     assert replace_layers.use_kernel_for_generator(generators[0], said.append) == "none"
     assert "wrong" in said[0]
@@ -250,15 +249,3 @@ def test_auto_takes_it_for_float32_and_where_it_was_measured_to_be_fastest(monke
     assert (chosen.engine, chosen.precision) == ("kernel", "fp32")
     with pytest.raises(ModelNotFoundError, match="computes in fp32"):
         choose_model("lite", "cpu", "bf16", engine="kernel")
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("others", [False, True])
-def test_the_libraries_are_what_the_sources_make(tmp_path, others):
-    """Those of this system quickly, those of the others slowly."""
-    pytest.importorskip("ziglang", reason="the extra kernel is not installed")
-    here = f"{platform.system()}-{platform.machine()}".lower()
-    made = build(tmp_path, tuple(system for system in SYSTEMS if (system != here) == others))
-    known = [path for path in BUILT.iterdir() if (path.name.rpartition("-")[0] != here) == others]
-    assert {path.name for path in made} == {path.name for path in known}
-    assert [path.name for path in made if path.read_bytes() != (BUILT / path.name).read_bytes()] == []

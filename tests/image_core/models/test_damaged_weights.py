@@ -105,7 +105,6 @@ def mutated(content, seed):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("seed", range(60))
-@pytest.mark.sample(30)
 def test_mutated_pickles_are_read_or_refused(seed, tiny_weights, tmp_path):
     """Of both formats of torch: what is read has all it should have, whatever the numbers; the rest is one line."""
     whole = tiny_weights.read_bytes()

@@ -73,6 +73,7 @@ def test_extras_in_osediff_and_its_base_change_nothing(tiny_base, tiny_bundle, t
         TextEncoder(base, holds=bundle.holds)  # as part of a bundle
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_extras_in_ram_and_dape_change_nothing(tiny_ram, tmp_path):
     names = ("ram_swin_large_14m.pth", "DAPE.pth")

@@ -116,6 +116,7 @@ def test_an_interrupted_download_goes_on_in_the_next_run_and_at_another_mirror(f
     assert messages[0] == "unet/big.safetensors: resuming at 1.0 MB of 3.1 MB from owner/second"
 
 
+@pytest.mark.slow
 def test_a_killed_process_leaves_what_the_next_one_needs(hub, tmp_path):
     """The real thing: the process is killed in the middle of a file, and HF_ENDPOINT says where the Hub is."""
     hub.cut_after["big.safetensors"] = 2 << 20

@@ -24,6 +24,7 @@ def run(bundle, prompt=None):
     return load_generator(bundle)(IMAGE, Prompts(bundle)(prompt))
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_merged_and_unmerged_agree_and_lora_matters(tiny_base, tiny_weights, tiny_bundle, tmp_path):
     merged = import_official(tiny_base, tiny_weights, tmp_path / "merged", merge=True)
@@ -37,6 +38,7 @@ def test_merged_and_unmerged_agree_and_lora_matters(tiny_base, tiny_weights, tin
     assert (with_lora - without).abs().max() > 1e-3
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_half_precision_on_request(tiny_base, tiny_weights, tmp_path):
     bundle = import_official(tiny_base, tiny_weights, tmp_path / "half", merge=True, half=True)

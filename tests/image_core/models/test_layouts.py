@@ -66,6 +66,7 @@ def test_autoencoders_of_any_age_are_read(tiny_base, tmp_path, layout):
     assert result.keys() == tensors.keys() and all(torch.equal(result[key], tensors[key]) for key in tensors)
 
 
+@pytest.mark.slow
 def test_an_autoencoder_of_another_shape_is_refused(tiny_base, tmp_path):
     tensors = load_vae(tiny_base).state_dict()
     save_file(tensors | {"decoder.conv_in.bias": torch.zeros(3)}, tmp_path / "a.safetensors")
@@ -131,6 +132,7 @@ def test_a_single_file_becomes_a_bundle(single, tmp_path, monkeypatch):
     ]  # fmt: skip
 
 
+@pytest.mark.slow
 def test_full_size_names_of_a_single_file():
     with torch.device("meta"):
         text = CLIPTextModel(CLIPTextConfig(**SD21_SETTINGS["text_encoder"]))

@@ -82,6 +82,7 @@ def test_a_model_is_pulled_with_one_command(published, tmp_path, tiny_base, tiny
     assert "exists already" in command("models", "pull", "sd21", "--output", out, "--merge", code=1)
 
 
+@pytest.mark.slow
 def test_a_model_is_pulled_with_its_tagger(published, tmp_path):
     said = []
 
@@ -228,6 +229,7 @@ def test_auto_takes_the_compact_model_where_lite_is_damaged(remaining):
     assert find_model("auto", messages.append).config.name == "lite-x2" and "lite is skipped" in messages[0]
 
 
+@pytest.mark.slow
 def test_a_large_model_on_a_cpu_says_what_it_takes(tiny_bundle):
     from osediff_video import load_upscaler
 
@@ -271,6 +273,7 @@ def test_room_is_summed_up_before_anything_is_loaded(published, tmp_path, monkey
     assert "2.0 PB are needed there" in messages and published.seen == []
 
 
+@pytest.mark.slow
 def test_a_full_disk_is_one_line_and_leaves_nothing(tiny_base, tiny_weights, tmp_path, monkeypatch):
     def full(*_, **__):
         raise OSError(errno.ENOSPC, "No space left on device")
@@ -281,6 +284,7 @@ def test_a_full_disk_is_one_line_and_leaves_nothing(tiny_base, tiny_weights, tmp
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.slow
 def test_the_users_umask_holds_for_models(tiny_base, tiny_weights, tmp_path):
     before = os.umask(0o077)
     try:
@@ -290,6 +294,7 @@ def test_the_users_umask_holds_for_models(tiny_base, tiny_weights, tmp_path):
     assert all(path.stat().st_mode & 0o077 == 0 for path in (bundle.path, *bundle.path.rglob("*")))
 
 
+@pytest.mark.slow
 def test_the_model_for_faces_keeps_size_and_colours_unless_told(remaining, tiny_base, tiny_weights, tmp_path):
     import cv2
 

@@ -32,6 +32,7 @@ def test_an_older_base_says_what_it_is(sd1, tiny_base):
     assert TextEncoder(sd1).tokens(["a cat"])[0, -1] == TextEncoder(sd1).tokens(["a cat"]).max()
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_an_older_base_runs(sd1, tmp_path):
     bundle = import_official(sd1, write_weights(sd1, tmp_path / "w.pkl"), tmp_path / "b", merge=True, prompts=["a cat"])
@@ -42,6 +43,7 @@ def test_an_older_base_runs(sd1, tmp_path):
     assert not torch.equal(results[1], results[2])
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_an_older_base_learns(sd1):
     facts, unet = check_base(sd1), load_unet(sd1).requires_grad_(False)

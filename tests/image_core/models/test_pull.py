@@ -62,6 +62,7 @@ def fill_disk(*_):
     raise OSError(errno.ENOSPC, "No space left on device")
 
 
+@pytest.mark.ci_cases("adcsr")
 @pytest.mark.parametrize("name", ["adcsr", "pisa-sr"])
 def test_authors_and_licences_are_shown_before_the_download(hub, models, name):
     assert f"{name}:" in run("list").partition("models pull NAME")[2]
@@ -76,6 +77,7 @@ def test_authors_and_licences_are_shown_before_the_download(hub, models, name):
     assert "installed already" in again and f"models verify --run {name}" in again and "failed" not in again
 
 
+@pytest.mark.ci_cases("adcsr")
 @pytest.mark.parametrize("name", ["sd21", "adcsr"])
 def test_python_pulls_with_one_rising_count_of_bytes(models, name):
     steps = []
@@ -144,6 +146,7 @@ def test_the_tagger_is_added_later_and_a_failure_keeps_the_model(hub, models, tm
     assert after.config == expected.config
 
 
+@pytest.mark.ci_cases("adcsr-decoder")
 @pytest.mark.parametrize(("name", "role"), [("sd21", "weights"), ("pisa-sr", "weights"), ("adcsr", "decoder")])
 def test_a_bad_small_file_stops_the_pull_before_the_large_ones(hub, models, tmp_path, monkeypatch, name, role):
     file = Path(KNOWN[name].files[role]).name

@@ -48,6 +48,7 @@ def loaded(bundle, folder, dtype=torch.float32, engine="torch", **options):
     return load_bundle(bundle, options, device=CPU, dtype=dtype, engine=engine)
 
 
+@pytest.mark.slow
 @torch.inference_mode()
 def test_it_decodes_as_diffusers_does(tiny_bundle, tiny_folder):
     image, model = sample_images(1, 16, 24)[0], load_generator(tiny_bundle)
@@ -65,6 +66,7 @@ def test_it_decodes_as_diffusers_does(tiny_bundle, tiny_folder):
     assert np.abs(half([image])[0] - result).mean() < 8
 
 
+@pytest.mark.slow
 def test_other_weights_are_another_model_and_another_place_is_not(tiny_bundle, tiny_folder, tmp_path):
     moved = shutil.copytree(tiny_folder, tmp_path / "moved")
     other = write_tiny(tmp_path / "other", seed=1)
@@ -100,6 +102,7 @@ def test_a_bundle_names_one_within_it_or_by_its_place(tiny_base, tiny_weights, t
         copy_tiny(write_tiny(tmp_path / "wide", latent_channels=16), 4, tmp_path)
 
 
+@pytest.mark.slow
 def test_more_goes_through_the_model_at_once(tiny_bundle, tiny_folder, monkeypatch):
     monkeypatch.setattr(memory, "free_bytes", lambda _: 2**30)
     said = []
@@ -137,6 +140,7 @@ FAULTS = {
 }
 
 
+@pytest.mark.ci_cases("no settings", "no weights", "another kind", "widths")
 @pytest.mark.parametrize("name", FAULTS)
 def test_what_does_not_fit_is_refused_in_a_line(name, tiny_bundle, tmp_path):
     spoil, expected = FAULTS[name]
@@ -152,6 +156,7 @@ def test_models_with_a_small_decoder_refuse_it(tiny_folder):
         loaded(find_model("lite"), tiny_folder)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["torch", "kernel"])
 def test_the_command_uses_it(engine, tiny_bundle, tiny_folder, tmp_path):
     """Both sides use one backend: the kernel sums in another order than torch, which can change the rounding."""

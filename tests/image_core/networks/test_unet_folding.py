@@ -51,6 +51,7 @@ def apart(result, expected):
     return float((result - expected).abs().max() / expected.abs().max())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "change", [lambda u: fold_timestep(u, 999), fold_attention, pack_linear], ids=["timestep", "attention", "packed"]
 )
@@ -69,6 +70,7 @@ def test_keys_and_values_that_were_kept_are_the_same_bits(unet):
     assert torch.equal(predicted(folded, text.clone(), 1), first) and torch.equal(predicted(unet, text, 1), first)
 
 
+@pytest.mark.slow
 def test_a_text_is_looked_at_once_while_it_stays(unet):
     folded, looked = copy.deepcopy(unet), []
     fold_attention(folded)
@@ -86,6 +88,7 @@ def test_a_text_is_looked_at_once_while_it_stays(unet):
     assert apart(predicted(folded, b, 1), predicted(unet, b, 1)) < ROUNDING and looked == [1] * (3 * crossing)
 
 
+@pytest.mark.slow
 def test_threads_that_read_other_texts_do_not_disturb_each_other(unet):
     folded, texts = copy.deepcopy(unet), [of(n, 1, 77, 32) for n in range(3)]
     fold_attention(folded)
@@ -126,6 +129,7 @@ def test_blocks_that_a_timestep_scales_keep_it():
     assert apart(predicted(folded, text, 1), predicted(unet, text, 1)) < ROUNDING
 
 
+@pytest.mark.slow
 def test_half_precision_is_folded_within_its_own_rounding(unet):
     text = of(1, 1, 77, 32)
     plain, folded = (
@@ -139,6 +143,7 @@ def test_half_precision_is_folded_within_its_own_rounding(unet):
     assert apart(results[1], exact) < 1.5 * apart(results[0], exact)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("options", "by"), [({"lora_scale": 0.5}, "torch"), ({"guidance": 3.0}, "kernel")])
 def test_a_loaded_model_gives_the_images_of_the_plain_one(tiny_bundle, options, by):
     image, chosen = sample_image(3, 24, 20), {"device": CPU, "dtype": torch.float32, "engine": by}
@@ -161,6 +166,7 @@ def test_where_memory_is_short_the_autoencoder_stays_torchs(tiny_bundle, monkeyp
     assert replace_layers.use_kernel_for_generator(generator, pytest.fail) != "none"
 
 
+@pytest.mark.slow
 def test_mixed_precision_halves_the_autoencoder_alone(tiny_bundle):
     choice = choose_model(str(tiny_bundle.path), "cpu", "mixed")
     assert "in float32 (its autoencoder in bfloat16)." in f"{choice}."

@@ -59,6 +59,7 @@ def test_the_form_is_the_published_one():
     assert published_prompt(["cat"], "sharp") == "cat, sharp," and published_prompt([], "") == ", ,"
 
 
+@pytest.mark.slow
 def test_each_image_of_a_batch_has_its_own_prompt(tagging_bundle):
     upscaler = loaded(tagging_bundle, batch=2)
     images = [sample_image(0, 64, 64), np.full((64, 64, 3), 90, np.uint8)]
@@ -214,8 +215,8 @@ def two_shots(path):
     return write_video(path, [512 * n for n in range(11)], images=images, options={"crf": "1", "bf": "0"})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("temporal", ["pixel", "off"])
-@pytest.mark.sample(1)
 def test_a_video_is_looked_at_once_for_each_shot(tagging_bundle, tmp_path, temporal):
     source = two_shots(tmp_path / "in.mkv")
     times = tmp_path / "cuts.txt"
@@ -233,6 +234,7 @@ def test_a_video_is_looked_at_once_for_each_shot(tagging_bundle, tmp_path, tempo
             assert np.abs(outputs[number].image.astype(int) - expected.astype(int)).max() <= 3
 
 
+@pytest.mark.slow
 def test_texts_follow_the_shots(tagging_bundle):
     shots = [ShotPrompt(0, 0, "a cat"), ShotPrompt(2, 3, "a harp")]
     prompter = load_prompter(Prompts(tagging_bundle), UpscaleOptions())

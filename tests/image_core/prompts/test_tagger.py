@@ -39,6 +39,7 @@ def test_preparation_is_the_published_one(named, images):
         assert np.abs(prepared[0, :, 7::96, 5::96].flatten().numpy() - GOLDEN["prepared"][number]).max() < 1e-4
 
 
+@pytest.mark.slow
 def test_logits_and_tags_are_those_of_the_published_arithmetic(named, images):
     name, tagger = named
     with torch.no_grad():
@@ -49,6 +50,7 @@ def test_logits_and_tags_are_those_of_the_published_arithmetic(named, images):
     assert tagger.tags(images[3].repeat(2, 1, 1, 1)) == [tags[3], tags[3]]
 
 
+@pytest.mark.slow
 def test_a_saved_tagger_says_the_same_in_half_precision(named, images, tmp_path):
     name, tagger = named
     tagger.save(tmp_path, torch.float16)
@@ -59,6 +61,7 @@ def test_a_saved_tagger_says_the_same_in_half_precision(named, images, tmp_path)
     assert size < 2.1 * sum(parameter.numel() for parameter in tagger.parameters())
 
 
+@pytest.mark.slow
 def test_the_full_size_model_has_as_many_parameters_as_published():
     with torch.device("meta"):
         tagger = Tagger(TaggerConfig(tags=4585), ("",) * 4585, torch.zeros(4585))
@@ -132,6 +135,7 @@ def test_foreign_and_damaged_files_are_refused(tiny_ram, tmp_path):
         read_ram(tiny_ram / "ram_swin_large_14m.pth", tiny_ram / "ram_swin_large_14m.pth")
 
 
+@pytest.mark.slow
 def test_the_other_name_of_the_head_is_read_too(tiny_ram, images, tmp_path):
     content = torch.load(tiny_ram / "ram_swin_large_14m.pth", weights_only=True)
     model = {key.replace("tagging_head.", "vision_multi."): tensor for key, tensor in content["model"].items()}

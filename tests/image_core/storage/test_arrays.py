@@ -91,6 +91,7 @@ def test_a_detector_computes_what_was_trained(detector, has_kernel, monkeypatch)
     assert np.allclose(compute_log_odds(detector, features), expected, atol=1e-3)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @on_kernel
 @pytest.mark.parametrize(

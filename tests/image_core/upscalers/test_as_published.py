@@ -61,6 +61,7 @@ def test_the_noise_of_large_latents_is_put_together_as_published(rows, columns, 
     assert np.allclose(result[0, 0].numpy(), latent[0, 0].numpy() * total / weights, rtol=1e-4, atol=1e-5)
 
 
+@pytest.mark.slow
 def test_an_ordinary_run_has_the_same_tiles(published, monkeypatch):
     monkeypatch.setattr("image_core.engines.unet_tiles.TILE", 8)
     seen = []
@@ -81,6 +82,7 @@ def test_levels_are_rounded_down():
     assert round_down(levels).tolist() == [0, 0, 1, 254, 255, 255, 0, 128]
 
 
+@pytest.mark.slow
 def test_a_seed_is_a_draw(published):
     image = sample_image(0, 70, 64)
     first, again, other = (
@@ -91,6 +93,7 @@ def test_a_seed_is_a_draw(published):
     assert not np.array_equal(first, published([prepare(image, 1, 64)])[0])
 
 
+@pytest.mark.slow
 def test_large_images_go_through_the_unet_in_tiles(published, monkeypatch):
     sizes = []
     plain = type(published.generator).predict_noise

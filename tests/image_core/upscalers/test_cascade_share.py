@@ -42,6 +42,7 @@ def test_in_a_video_it_fades_below_x4():
     assert 0 < double < triple < eightfold == 1
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("temporal", ["off", "pixel"])
 def test_a_frame_counts_as_video_with_and_without_multi_frame_upscaling(temporal, monkeypatch):

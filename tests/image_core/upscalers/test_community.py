@@ -125,6 +125,7 @@ def test_a_file_without_a_hash_verifies_until_it_is_unreadable(tmp_path):
     assert truncated.exit_code == 1 and path.name in truncated.output
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_video_is_made_by_it_once(tmp_path, model):
     source = write_video(tmp_path / "in.mp4", [0, 512, 1024], size=(32, 48))

@@ -72,6 +72,7 @@ def test_guidance_is_two_passes_in_one(tiny_bundle):
     assert (result - plain).abs().max() > 0.01 * plain.abs().max()
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_guidance_halves_what_fits_and_is_said(tiny_bundle, monkeypatch):
     output = []

@@ -35,7 +35,6 @@ def run(path, engine="onnxruntime"):
 @pytest.mark.parametrize("half", [False, True])
 @pytest.mark.parametrize("size", [("h", "w"), (45, 71), (64, 96), (32, 40), (32, "w")])
 @pytest.mark.parametrize("scale", [1, 3])
-@pytest.mark.pairwise
 def test_the_image_is_that_of_the_weights(tmp_path, scale, size, half):
     expected = run(write_model(tmp_path / "model.pth", compact(scale)), "torch")
     path = write_onnx(tmp_path / "model.onnx", compact(scale), size, half)
@@ -67,6 +66,7 @@ def test_sizes_are_padded_to_the_multiple_that_a_model_needs(tmp_path):
     assert np.abs(run(path) - run(write_onnx(tmp_path / "plain.onnx", compact(2))))[:-8, :-8].max() <= 1
 
 
+@pytest.mark.slow
 def test_a_video_is_made_by_it_once(tmp_path):
     model, source = (
         write_onnx(tmp_path / "m.onnx", compact(2)),
@@ -244,6 +244,7 @@ def test_the_runtime_is_for_onnx_alone_and_its_absence_is_said(tmp_path, monkeyp
         load_upscaler(str(write_onnx(tmp_path / "m.onnx", compact())))
 
 
+@pytest.mark.slow
 def test_the_telemetry_of_the_runtime_is_off(tmp_path, monkeypatch):
     """With it, the runtime stores an identifier of the device in the user's cache."""
     monkeypatch.delenv("ORT_DISABLE_TELEMETRY", raising=False)

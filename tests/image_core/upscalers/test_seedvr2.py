@@ -71,6 +71,7 @@ def test_a_convolution_in_slices_equals_the_whole(frames, stride):
     torch.testing.assert_close(torch.cat([conv(part, history) for part in clip.split([1, 4, 8])]), whole)
 
 
+@pytest.mark.slow
 def test_makers_source_licence_and_size_come_before_the_download(files, hub, tmp_path, monkeypatch):
     serve_files(hub.root, files)
     redirect_downloads(monkeypatch, hub.root, hub.address, tmp_path / "downloads")
@@ -134,6 +135,7 @@ def test_a_published_file_as_the_model_names_the_import(files, tmp_path, role):
     assert "SeedVR2" in message and "models import" in message
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [(1, 1), (9, 17), (37, 50)])
 def test_any_size_comes_out_uncropped_with_the_sources_colours(bundle, size):
     image = np.full((9, 17, 3), (200, 90, 40), np.uint8)
@@ -142,6 +144,7 @@ def test_any_size_comes_out_uncropped_with_the_sources_colours(bundle, size):
     assert np.abs(np.median(result, (0, 1)) - image[0, 0]).max() < 25  # random weights draw noise around them
 
 
+@pytest.mark.slow
 def test_a_pull_links_its_download_and_removes_it_but_an_import_copies(files, hub, tmp_path, monkeypatch):
     serve_files(hub.root, files)
     redirect_downloads(monkeypatch, hub.root, hub.address, tmp_path / "downloads")
@@ -153,6 +156,7 @@ def test_a_pull_links_its_download_and_removes_it_but_an_import_copies(files, hu
     assert not files["weights"].samefile(tmp_path / "imported" / "transformer.safetensors")
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="reads the mappings from /proc")
 def test_no_file_stays_mapped(bundle, files):
     upscaler = load(bundle)
@@ -162,6 +166,7 @@ def test_no_file_stays_mapped(bundle, files):
     assert len(text) == 58 and str(bundle.path) not in mapped and str(files["text"]) not in mapped
 
 
+@pytest.mark.slow
 def test_where_the_weights_wait_changes_nothing(files, tmp_path, monkeypatch):
     import_files(files.values(), tmp_path / "model")
     upscaler = load(tmp_path / "model")
@@ -192,6 +197,7 @@ def test_a_still_keeps_no_history_and_equals_the_first_frame_of_a_clip():
     assert torch.equal(next(autoencoder.decoder.decode_slices(latents)), still)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("prefilter", [None, "lite-x2"])
 def test_a_still_is_not_computed_in_the_tiles_of_a_video(bundle, prefilter, monkeypatch):
     upscaler = load(bundle, options=UpscaleOptions(2, prefilter=prefilter))
@@ -203,6 +209,7 @@ def test_a_still_is_not_computed_in_the_tiles_of_a_video(bundle, prefilter, monk
     assert seen == [Workload(1, None)]
 
 
+@pytest.mark.slow
 def test_encoder_and_decoder_take_their_own_tiles(bundle):
     upscaler = load(bundle, options=UpscaleOptions(tile_overlap_px=8))
     widths = []
@@ -213,6 +220,7 @@ def test_encoder_and_decoder_take_their_own_tiles(bundle):
     assert widths == [48, 4, 4, 4, 4]
 
 
+@pytest.mark.slow
 def test_the_first_latents_decode_to_the_first_frames_in_tiles_too(bundle):
     upscaler = load(bundle, options=UpscaleOptions(tile_overlap_px=8))
     workload = Workload(9, 32)
@@ -222,6 +230,7 @@ def test_the_first_latents_decode_to_the_first_frames_in_tiles_too(bundle):
     assert np.array_equal(upscaler.decode_latents(latents[:2], (18, 34), workload), frames[:5])
 
 
+@pytest.mark.ci_cases("autoencoder")
 @pytest.mark.parametrize("name", ["transformer", "autoencoder"])
 def test_an_overflow_is_remembered_for_one_job(bundle, name):
     def overflow(_, __, result):
@@ -268,6 +277,7 @@ def test_the_transformer_takes_bf16_where_that_is_native(bundle, monkeypatch, ca
         assert backend_in(recorded)["precision"] == resumed
 
 
+@pytest.mark.slow
 def test_in_a_shortage_the_weights_go_first(bundle):
     def run_out(*_):
         if not upscaler.weights.is_released:

@@ -74,6 +74,7 @@ def test_a_saved_pipeline_gives_the_same_result(bundles, name, tmp_path):
     assert measure_difference(saved(images, strength=0.6).images, pipe(images, strength=0.6).images) <= 1
 
 
+@pytest.mark.slow
 @both
 def test_the_pipeline_gives_the_result_of_the_kernel(bundles, models, name):
     images = sample_images(1, 9, 17)
@@ -95,6 +96,7 @@ def test_restore_passes_no_option_that_the_model_lacks(bundles, name, tmp_path):
     assert [item.state for item in result.items] == ["done", "done"], result.items
 
 
+@pytest.mark.slow
 def test_only_pisa_sr_takes_fidelity(bundles):
     options = UpscaleOptions(fidelity=0.5)
     for name in ("auto", "lite-x2", "none", str(bundles["adcsr"].path)):
@@ -106,6 +108,7 @@ def test_only_pisa_sr_takes_fidelity(bundles):
     assert chain.with_options(UpscaleOptions(prefilter="lite-x2", fidelity=0.5)).model.options.fidelity == 0.5
 
 
+@pytest.mark.slow
 def test_only_pisa_sr_takes_a_strength_above_one(bundles, models):
     images = sample_images(1, 9, 17)
     for prefilter in (None, "lite-x2"):
@@ -121,6 +124,7 @@ def test_only_pisa_sr_takes_a_strength_above_one(bundles, models):
     assert [chosen_model(None, model=str(bundles[name].path)).max_strength for name in ("adcsr", "pisa-sr")] == [1, 2]
 
 
+@pytest.mark.slow
 def test_the_dials_weigh_two_predictions_and_the_default_needs_one(bundles):
     bundle = bundles["pisa-sr"]
     generator, restorer = (load_generator(bundle) for _ in range(2))
@@ -154,6 +158,7 @@ def test_adcsr_convolves_on_the_kernel(models):
         assert isinstance(part.mid_block.resnets[0].conv1, Convolution)
 
 
+@pytest.mark.slow
 def test_adcsr_has_the_makers_epsilons():
     with torch.device("meta"):
         network = AdcSR(AdcSRConfig())
@@ -162,6 +167,7 @@ def test_adcsr_has_the_makers_epsilons():
             assert norm.eps == (1e-6 if name.startswith("decoder") or name.endswith(".norm") else 1e-5), name
 
 
+@pytest.mark.slow
 def test_adcsr_in_half_precision_bears_large_activations(bundles):
     results = []
     peaks = []

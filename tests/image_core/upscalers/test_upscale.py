@@ -72,6 +72,7 @@ class Greedy:
         return self.generator.decode(latent, image)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_out_of_memory_goes_on_with_less_and_loses_no_image(generator):
     output = []

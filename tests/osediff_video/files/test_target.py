@@ -76,6 +76,7 @@ def test_overwrite_is_advised_only_for_a_folder_that_it_replaces(frames, tmp_pat
     check_target(frames, target / "f_%04d.png", overwrite=True)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_folder_of_our_frames_is_replaced_only_when_asked(frames, tmp_path):
     target = tmp_path / "result"
@@ -88,6 +89,7 @@ def test_a_folder_of_our_frames_is_replaced_only_when_asked(frames, tmp_path):
     assert sorted(p.name for p in tmp_path.iterdir()) == ["out", "result"]  # nothing of the old one lies about
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_what_appears_meanwhile_is_not_replaced(tmp_path, frames):
     source = write_video(tmp_path / "in.mp4", TIMES)

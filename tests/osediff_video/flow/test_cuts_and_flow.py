@@ -110,6 +110,7 @@ class Counting(PlainResize):
         return super().forward(batch)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_repeated_frames_cost_no_model_run_and_come_out_equal(tmp_path):
     moving = pan(5, 5, noise=4)[1]
@@ -123,6 +124,7 @@ def test_repeated_frames_cost_no_model_run_and_come_out_equal(tmp_path):
         assert all(np.array_equal(result[n].image, result[n - n % 4].image) for n in range(20))
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_off_is_what_images_alone_would_give(tmp_path):
     images = pan(5, 6, noise=4)[1]

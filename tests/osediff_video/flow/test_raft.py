@@ -79,6 +79,7 @@ def test_the_authors_layout_is_read_as_torchvisions(build, tmp_path):
     assert load_raft(tmp_path / "raft-things.pth").network.training is False
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [(1, 1), (9, 200), (130, 141), (128, 136)])
 def test_a_flow_of_every_size(small, size):
     image = np.random.default_rng(0).integers(0, 256, (*size, 3), dtype=np.uint8)
@@ -91,6 +92,7 @@ def test_a_flow_of_every_size(small, size):
     assert with_motion([Frame(image), other], estimate=estimate, is_coarse=True)[1].flow_confidence.shape == size
 
 
+@pytest.mark.slow
 def test_what_is_no_raft_is_refused(tmp_path):
     (tmp_path / "words.pth").write_text("not a checkpoint")
     torch.save([1, 2], tmp_path / "list.pth")
@@ -112,6 +114,7 @@ def test_what_is_no_raft_is_refused(tmp_path):
             load_raft(tmp_path / name)
 
 
+@pytest.mark.slow
 def test_a_video_along_the_motion_of_raft(tmp_path, small):
     source = write_video(tmp_path / "in.mp4", [512 * n for n in range(3)])
     options = VideoOptions(flow=str(small))

@@ -131,6 +131,7 @@ def write_animation(path, pictures):
     return path
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("source", "target", "encoding"),
@@ -140,7 +141,6 @@ def write_animation(path, pictures):
         ("in", "out/%d.jpg", Encoding()),
     ],
 )
-@pytest.mark.sample(1)
 def test_all_frames_get_one_background_that_suits_them_all(tmp_path, source, target, encoding):
     pictures = [np.roll(draw_letters(color), 9 * shift, 0) for shift, color in enumerate((WHITE, WHITE, BLACK))]
     result = upscale(write_animation(tmp_path / source, pictures), tmp_path / target, encoding=encoding, **PLAIN)
@@ -165,7 +165,6 @@ def test_a_long_video_is_sampled_for_its_background(tmp_path, monkeypatch):
 
 @pytest.mark.integration
 @pytest.mark.parametrize(("color", "bitrate"), [(PQ, None), (HLG, "2M")])
-@pytest.mark.sample(1)
 def test_hdr_video_is_tone_mapped_for_eight_bits(tmp_path, color, bitrate):
     image = np.uint16(cv2.GaussianBlur(draw_photograph(), (0, 0), 3) * 170.0)
     (tmp_path / "in").mkdir()

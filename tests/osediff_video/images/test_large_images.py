@@ -14,6 +14,7 @@ from tests.support.media_files import sample_image
 PIXELS = 64 * 48
 
 
+@pytest.mark.ci_cases("in.png-uint8-3071", "in.avif-uint8-3072")
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "dtype", "limit"),
@@ -28,7 +29,6 @@ PIXELS = 64 * 48
     ],
 )
 @pytest.mark.filterwarnings("error")
-@pytest.mark.sample(3)
 def test_a_file_above_the_callers_limit_is_read_and_the_limit_never_changes(name, dtype, limit, tmp_path, monkeypatch):
     source = tmp_path / name
     write_image(source, Picture(sample_image(0, dtype=dtype)))

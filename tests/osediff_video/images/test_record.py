@@ -34,6 +34,7 @@ def comment(path):
         return {key.lower(): value for key, value in container.metadata.items()}.get("comment")
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("suffix", [".mkv", ".mp4", ".mov", ".webm"])
 def test_a_video_says_it_once_after_its_own_comment(tmp_path, model, suffix):

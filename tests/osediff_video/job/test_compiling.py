@@ -32,6 +32,7 @@ def test_only_long_jobs_of_large_models_on_cuda_compile_unasked(monkeypatch):
     assert choose() is None
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize(("first", "later"), [(True, None), (None, True)])
 def test_a_resumed_job_keeps_its_choice(first, later, tiny_bundle, tmp_path, monkeypatch):

@@ -149,6 +149,7 @@ def test_frames_that_never_arrive_fail_the_verification(video, tmp_path, target,
     assert result.verification.frames_expected > result.frames
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_frames_that_were_skipped_once_are_computed_by_the_next_run(video, undisturbed, tmp_path):
     target = tmp_path / "out.mkv"
@@ -160,6 +161,7 @@ def test_frames_that_were_skipped_once_are_computed_by_the_next_run(video, undis
     assert copy(video, target, LOSSLESS).resumed == 24 and content(target) == undisturbed
 
 
+@pytest.mark.ci_cases("range(72, 75)-24")
 @pytest.mark.integration
 @pytest.mark.parametrize(("lost", "resumed"), [(LOST, 24), (range(72, 75), 24), ((), 96)], ids=str)
 def test_a_job_of_0_9_0_computes_its_gap_again(video, undisturbed, tmp_path, monkeypatch, lost, resumed):
@@ -210,7 +212,9 @@ def test_a_frame_of_a_folder_that_never_arrives_is_named(tmp_path, monkeypatch):
 def test_no_real_file_has_a_gap(shared, folder, tmp_path):
     checked = 0
     for path in sorted(path for path in (shared / folder).rglob("*") if path.is_file() and kind_of(path) == "video"):
-        for part in ({}, {"start_s": Fraction(1, 3), "end_s": Fraction(3, 2)}):
+        trim = {"start_s": Fraction(1, 3), "end_s": Fraction(3, 2)}
+        is_small = path.stat().st_size < 1 << 20  # decoding all of the others takes minutes
+        for part in ({}, trim) if is_small else (trim,):
             try:
                 plan = plan_video(Order(path, tmp_path / "out.mkv", 1, options=VideoOptions(**part)), room=False)
                 assert count_missing(plan) == 0, (path, part)

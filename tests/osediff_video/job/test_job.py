@@ -151,6 +151,7 @@ def stopped_job(video, tmp_path_factory):
     return job_folder(target)
 
 
+@pytest.mark.slow
 def test_what_is_finished_is_not_done_again(video, stopped_job, tmp_path):
     target = tmp_path / "out.mp4"
     stopped_job.copy(job_folder(target))
@@ -159,6 +160,7 @@ def test_what_is_finished_is_not_done_again(video, stopped_job, tmp_path):
     assert result.resumed == 24 and result.frames == 60 and result.verification.ok and not job_folder(target).exists()
 
 
+@pytest.mark.slow
 def test_frames_that_one_container_could_not_take_serve_another(video, tmp_path, monkeypatch):
     def fails(*_):
         raise OutputError("joining the segments failed")
@@ -176,6 +178,7 @@ def test_frames_that_one_container_could_not_take_serve_another(video, tmp_path,
     assert not job_folder(tmp_path / "out.mp4").exists()
 
 
+@pytest.mark.slow
 def test_changed_settings_and_changed_input_are_noticed(video, tmp_path):
     source, target = tmp_path / "video.mp4", tmp_path / "out.mp4"
     source.write_bytes(video.read_bytes())
@@ -214,6 +217,7 @@ def test_a_broken_manifest_or_a_lost_segment_is_no_catastrophe(video, stopped_jo
     assert copy(video, target, restart=True).verification.ok
 
 
+@pytest.mark.slow
 def test_segments_with_b_frames_and_uneven_times_join_exactly(video, tmp_path):
     for codec in ("libx264", "libx265"):
         target = tmp_path / f"{codec}.mp4"
@@ -266,6 +270,7 @@ except OutputError as error:
     assert copy(video, target, Encoding("ffv1"), temporal="pixel").verification.ok
 
 
+@pytest.mark.slow
 def test_an_input_that_vanishes_is_said(video, tmp_path):
     source, target = tmp_path / "video.mp4", tmp_path / "out.mp4"
     source.write_bytes(video.read_bytes())
@@ -282,6 +287,7 @@ def test_the_manifest_says_what_it_is_of(video, stopped_job):
     assert values["settings"]["scale"] == 1 and values["settings"]["model"] == "plain resize"
 
 
+@pytest.mark.slow
 def test_a_stopped_rich_video_still_gets_everything(tmp_path):
     source, target = write_rich(tmp_path / "rich.mkv", frames=150), tmp_path / "out.mkv"
     stopped_copy(source, target, 120)
@@ -292,6 +298,7 @@ def test_a_stopped_rich_video_still_gets_everything(tmp_path):
     assert len(read_times(target)) == 150
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("begun", "resumed"), [(1, "1"), ("1", 1)])
 def test_a_whole_number_of_seconds_resumes_however_it_is_given(video, tmp_path, begun, resumed):
     target = tmp_path / "out.mp4"

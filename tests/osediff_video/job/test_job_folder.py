@@ -107,16 +107,7 @@ TAMPERED = [
 ]
 
 
-def first_of_each(rows):
-    """Mark as slow what does to a file of one kind what a row before does already."""
-    kinds = [(name.lstrip("0123456789"), harm) for name, harm, _ in rows]
-    return [
-        pytest.param(*row, marks=[pytest.mark.slow] * (kind in kinds[:n]))
-        for n, (row, kind) in enumerate(zip(rows, kinds, strict=True))
-    ]
-
-
-@pytest.mark.parametrize(("name", "harm", "seed"), first_of_each(TAMPERED))
+@pytest.mark.parametrize(("name", "harm", "seed"), TAMPERED)
 @pytest.mark.slow
 def test_a_changed_job_gives_the_right_result_or_none(video, unfinished, tmp_path, name, harm, seed):
     folder, expected = unfinished
@@ -143,6 +134,7 @@ def test_a_segment_that_changes_while_the_job_runs_is_made_again(video, unfinish
     assert harmed and result.frames == 60 and result.verification.ok and content(target) == unfinished[1]
 
 
+@pytest.mark.ci_cases("libx264-.ts")
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv", ".ts", ".mov"])
 @pytest.mark.parametrize("codec", ["libx264", pytest.param("libx265", marks=pytest.mark.slow)])
 def test_the_result_holds_the_images_of_the_segments_bit_for_bit(video, tmp_path, suffix, codec):
@@ -169,6 +161,7 @@ def test_other_images_at_the_right_times_are_noticed(video, tmp_path, monkeypatc
     assert not (tmp_path / "out.mkv").exists() and list(job_folder(tmp_path / "out.mkv").glob("*.json"))
 
 
+@pytest.mark.slow
 def test_a_source_that_is_replaced_meanwhile_gives_no_result(video, tmp_path):
     source, target, done = tmp_path / "in.mp4", tmp_path / "out.mkv", []
     shutil.copy(video, source)
@@ -183,6 +176,7 @@ def test_a_source_that_is_replaced_meanwhile_gives_no_result(video, tmp_path):
     assert done and not target.exists()
 
 
+@pytest.mark.slow
 def test_segments_without_a_manifest_count_for_nothing(video, unfinished, tmp_path):
     target = tmp_path / "out.mkv"
     shutil.copytree(unfinished[0], job_folder(target))
@@ -214,6 +208,7 @@ def test_a_folder_that_is_not_ours_alone_is_refused_and_stays(video, tmp_path):
     assert (theirs / "letter.txt").read_text() == "dear"
 
 
+@pytest.mark.slow
 def test_an_interrupted_export_of_frames_can_be_started_over(video, tmp_path):
     target = tmp_path / "frames"
     stopped_copy(video, target.with_suffix(".mkv"), 36)
@@ -252,6 +247,7 @@ def test_a_long_video_is_resumed_near_the_place_and_not_from_its_start(tmp_path)
     assert [f.image.tobytes() for f in read(target)] == [f.image.tobytes() for f in read(whole)]
 
 
+@pytest.mark.slow
 def test_a_bookmark_that_does_not_fit_is_not_believed(tmp_path):
     from osediff_video.sources.open import open_source
     from osediff_video.types import Bookmark, checksum_of
@@ -264,6 +260,7 @@ def test_a_bookmark_that_does_not_fit_is_not_believed(tmp_path):
         assert [f.pts for f in source.frames(99, wrong)] == [f.pts for f in frames[99:]]
 
 
+@pytest.mark.slow
 def test_a_resumed_job_computes_as_the_first_run_did(video, tmp_path, monkeypatch):
     target = tmp_path / "out.mkv"
     stopped_copy(video, target, 36, LOSSLESS)
@@ -291,6 +288,7 @@ def test_a_resumed_job_computes_as_the_first_run_did(video, tmp_path, monkeypatc
         copy(video, tmp_path / "other.mkv", LOSSLESS)
 
 
+@pytest.mark.slow
 def test_the_same_call_again_finds_its_result_finished(tmp_path):
     source = write_video(tmp_path / "in.mp4", UNEVEN[:6], sound_from=Fraction(0))
     target = tmp_path / "out.mkv"
@@ -314,6 +312,7 @@ def test_the_same_call_again_finds_its_result_finished(tmp_path):
         copy(source, target)
 
 
+@pytest.mark.slow
 def test_a_result_that_misses_something_says_so_again(video, tmp_path):
     source, target = tmp_path / "in.mp4", tmp_path / "out.mkv"
     copy(video, tmp_path / "whole.mp4")  # its index stands at the beginning

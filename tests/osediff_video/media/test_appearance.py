@@ -41,6 +41,7 @@ def test_a_lost_aspect_ratio_is_caught(tmp_path, monkeypatch):
     assert "1.333 instead of 1.778" in failure(result)
 
 
+@pytest.mark.slow
 def test_full_range_in_prores_is_caught(tmp_path, monkeypatch):
     monkeypatch.setattr(tags, "STATES_RANGE", {"prores_ks"})
     result = copy(write_chart(tmp_path, Kind(full_range=True)), tmp_path / "out.mov", Encoding("prores"))
@@ -63,12 +64,14 @@ INTERLACED = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "how"), INTERLACED)
 def test_deinterlacing_keeps_colours(tmp_path, kind, how):
     result = copy(write_chart(tmp_path, kind), tmp_path / "out.mp4", deinterlace=how)
     assert result.verification.ok and np.abs(look(result.target).patches - (GREYS + COLORS)).max() < 4
 
 
+@pytest.mark.slow
 def test_colours_shifted_by_deinterlacing_are_caught(tmp_path, monkeypatch):
     chain = frames.chain
     monkeypatch.setattr(frames, "chain", lambda buffer, *filters: chain(buffer, ("negate", ""), *filters))
@@ -90,6 +93,7 @@ def write_planes(path, y, u, v):
 OUTSIDE_RGB = [4, 245, 254, 200, 40], [128, 128, 128, 220, 60], [128, 128, 128, 200, 128]
 
 
+@pytest.mark.slow
 def test_values_outside_rgb_are_kept(tmp_path):
     result = copy(write_planes(tmp_path / "in.mkv", *OUTSIDE_RGB), tmp_path / "out.mkv", Encoding("ffv1"), scale=2)
     planes = read(result.target)[0].planes
@@ -124,6 +128,7 @@ def tinted(source, target):
     return upscale_video(source, target, Tinting(2), FAST, VideoOptions(temporal="off"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pix_fmt", ["yuv420p", "gray", "bgr0"])
 def test_grey_stays_grey_with_any_model(tmp_path, pix_fmt):
     images = [np.tile(np.arange(0, 256, 4, dtype=np.uint8)[:, None], (48, 1, 3))]
@@ -148,6 +153,7 @@ def test_colour_in_grey_video_is_caught(tmp_path, monkeypatch):
     assert "colour in black-and-white video" in failure(result)
 
 
+@pytest.mark.slow
 def test_what_a_model_changes_on_purpose_is_no_failure(tmp_path):
     assert tinted(write_chart(tmp_path, Kind()), tmp_path / "out.mkv").verification.ok
 
@@ -202,6 +208,7 @@ def test_a_still_part_that_is_skipped_is_caught(tmp_path, monkeypatch):
     assert "earlier than" in failure(copy(source, tmp_path / "out.mkv"))
 
 
+@pytest.mark.slow
 def test_lost_packets_of_a_broadcast_are_reported_with_their_time(tmp_path):
     noise = list(np.random.default_rng(0).integers(0, 255, (30, 48, 64, 3), np.uint8))
     times = list(range(0, 30 * 3600, 3600))
@@ -238,6 +245,7 @@ def test_a_long_subtitle_does_not_lengthen_the_video(tmp_path, tag):
     assert probe(source).frame_count_estimate == 20
 
 
+@pytest.mark.slow
 def test_dvd_subtitles_state_the_size_they_are_drawn_for(tmp_path):
     source = with_more_streams(write_chart(tmp_path, Kind()), tmp_path / "in.mkv", endless_subtitle)
     with av.open(str(copy(source, tmp_path / "out.mkv", scale=2).target)) as container:

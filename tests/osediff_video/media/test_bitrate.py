@@ -67,6 +67,7 @@ def target(stopped_job, tmp_path):
     return tmp_path / "out.mkv"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "other"),
     [
@@ -75,7 +76,6 @@ def target(stopped_job, tmp_path):
         ("out.mkv", Encoding(bitrate="24k", preset="slow")),
     ],
 )
-@pytest.mark.sample(1)
 def test_another_bitrate_reuses_the_segments(source, target, name, other):
     result = copy(source, target.with_name(name), other)
     assert result.resumed == 30 and result.verification.ok
@@ -97,6 +97,7 @@ def test_assemble_takes_the_bitrate_of_the_latest_plan(source, target):
     assert bitrate_of(assemble_job(order.target).target) == pytest.approx(24_000, rel=0.1)
 
 
+@pytest.mark.ci_cases("x264", "av1")
 @pytest.mark.parametrize(
     ("encoding", "words"),
     [
@@ -106,12 +107,12 @@ def test_assemble_takes_the_bitrate_of_the_latest_plan(source, target):
     ],
     ids=["x264", "x265", "av1"],
 )
-@pytest.mark.sample(2)
 def test_a_bitrate_out_of_reach_is_reported_with_the_result(tmp_path, source, encoding, words):
     result = copy(source, tmp_path / "out.mkv", encoding)
     assert result.frames == 30 and any(words in note for note in result.notes)
 
 
+@pytest.mark.slow
 def test_a_failed_correction_keeps_the_attempt_before_it(tmp_path, source, monkeypatch):
     def refusing(segments, folder, plan, *rest, encode=reencode.encode):
         if int(dict(plan.options)["b"]) > 20_000_000:
@@ -143,6 +144,7 @@ def test_room_is_needed_for_segments_statistics_and_two_encodes(tmp_path, monkey
     assert not check_room(encoder, TWO_HOURS, target)
 
 
+@pytest.mark.slow
 def test_finished_work_is_not_asked_for_again(tmp_path, source, target, monkeypatch):
     encoding = Encoding(bitrate="12k")
     set_free(monkeypatch, 15_000)

@@ -58,10 +58,10 @@ def assert_greys(path, expected):
     assert read_greys(path) == pytest.approx(expected, abs=4)
 
 
+@pytest.mark.ci_cases(".mp4-False-codecs and PIDs", ".mkv-True-AAC rate")
 @pytest.mark.integration
 @pytest.mark.parametrize("name", CHANGES)
 @pytest.mark.parametrize(("suffix", "restarts"), [(".mp4", False), (".mkv", True)])
-@pytest.mark.sample(10)
 def test_every_frame_and_its_audio_are_kept(name, suffix, restarts, tmp_path):
     source = write_broadcast(tmp_path / "tv.ts", *CHANGES[name], restarts=restarts)
     result = run(source, f"out{suffix}")
@@ -99,6 +99,7 @@ def test_a_track_that_begins_late_is_kept(silent_s, restarts, tmp_path):
         assert (container.streams.audio[1].codec_context.channels, container.streams.audio[1].language) == (6, "deu")
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_languages_keep_their_tracks_and_more_channels_are_not_mixed_down(tmp_path):
     english, german = Tone(language="eng"), Tone(1320, language="deu")
@@ -222,6 +223,7 @@ def test_the_size_that_lasts_longest_decides(parts, is_large_file, tmp_path, mon
     assert (info.height, info.width) == LARGE.size
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_video_that_starts_small_is_not_shrunk_unless_its_job_began_so(tmp_path):
     source = write_broadcast(tmp_path / "call.ts", SMALL, replace(LARGE, grey=200))
@@ -242,12 +244,14 @@ def case(shared, tmp_path):
     return copy
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_tape_that_changes_its_sample_rate_keeps_its_pitch(case):
     result = run(case("tape_48k_then_32k.dv.xz"), "out.mkv", strict=True, deinterlace="off")
     assert hear(result.target, 0.05, 0.3, 0.6) == [1000] * 3
 
 
+@pytest.mark.ci_cases("on-25")
 @pytest.mark.integration
 @pytest.mark.parametrize(("deinterlace", "frames"), [("auto", 50), ("on", 25), ("off", 25)])
 def test_the_fields_of_hevc_are_woven(case, deinterlace, frames):
@@ -260,11 +264,13 @@ def test_the_fields_of_hevc_are_woven(case, deinterlace, frames):
         assert np.abs(np.diff(rows, axis=1)).mean() < np.abs(rows[:, 2:] - rows[:, :-2]).mean()  # no combs
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_apples_header_for_transparency_does_not_stop_the_decoder(case):
     assert run(case("apple_alpha_header.mov"), "out.mov").frames == 15
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv", ".ts"])
 def test_a_steady_tone_passes_verification_across_a_splice(case, suffix):

@@ -45,12 +45,10 @@ PICTURES = ["out.gif", "out/%d.png", "out/%d.tif", "out/%d.jpg", "out/%d.webp", 
 HARDEST = "full range, centred, wide pixels"
 
 
-def pairings(outputs, usual):
-    """Every source with one output and every output with one source; all other pairs are slow."""
+def pairings(outputs):
     for source in SOURCES:
         for output in outputs:
-            marks = () if source == HARDEST or output == usual else pytest.mark.slow
-            yield pytest.param(source, output, marks=marks, id=f"{source} to {output}")
+            yield pytest.param(source, output, id=f"{source} to {output}")
 
 
 def shape_of(kind):
@@ -63,7 +61,8 @@ def check(seen, kind, tolerance=3.5):
     assert seen.spot_error < 0.3
 
 
-@pytest.mark.parametrize(("source", "output"), list(pairings(VIDEOS, (".mp4", None))))
+@pytest.mark.ci_cases("full range, centred, wide pixels to ('.ts', 'x265')")
+@pytest.mark.parametrize(("source", "output"), list(pairings(VIDEOS)))
 def test_videos(tmp_path, source, output):
     kind, (suffix, codec) = SOURCES[source], output
     result = copy(write_chart(tmp_path, kind), tmp_path / f"out{suffix}", Encoding(codec), scale=2)
@@ -73,7 +72,15 @@ def test_videos(tmp_path, source, output):
     assert (color.primaries, color.transfer) == kind.tags[1:]
 
 
-@pytest.mark.parametrize(("source", "output"), list(pairings(PICTURES, "out/%d.png")))
+@pytest.mark.ci_cases(
+    "full range, centred, wide pixels to still.png",
+    "full range, centred, wide pixels to still.jpg",
+    "4:1:1 to out/%d.png",
+    "packed to out/%d.png",
+    "rgb to out/%d.png",
+    "pq, top left to out/%d.png",
+)
+@pytest.mark.parametrize(("source", "output"), list(pairings(PICTURES)))
 def test_pictures(tmp_path, source, output):
     kind, notes = SOURCES[source], []
     if output.startswith("still"):
@@ -122,6 +129,7 @@ def test_a_gif_of_hdr_is_tone_mapped(tmp_path):
     assert 230 < look(copy(source, tmp_path / "out.gif", Encoding()).target).image.mean() < 245
 
 
+@pytest.mark.slow
 def test_hdr_survives_an_image_sequence(tmp_path):
     kind = SOURCES["pq, top left"]
     copy(write_chart(tmp_path, kind), tmp_path / "frames/%d.png", Encoding())

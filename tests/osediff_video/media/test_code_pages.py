@@ -84,6 +84,7 @@ def read_subtitle_files(folder):
     return {path.name: path.read_bytes() for path in folder.glob("*.srt")}
 
 
+@pytest.mark.slow
 @WORDS
 @pytest.mark.parametrize("suffix", [".mkv", ".mp4"])
 def test_tags_keep_their_bytes(tmp_path, word, suffix):
@@ -97,6 +98,7 @@ def test_tags_keep_their_bytes(tmp_path, word, suffix):
         assert as_tag(word) in container.streams.video[0].metadata.values()
 
 
+@pytest.mark.slow
 @WORDS
 def test_matroska_keeps_subtitles_and_the_names_of_attachments(tmp_path, word):
     result = copy(write_source(tmp_path / "in.mkv", [word]), tmp_path / "out.mkv")
@@ -107,6 +109,7 @@ def test_matroska_keeps_subtitles_and_the_names_of_attachments(tmp_path, word):
     assert not read_subtitle_files(tmp_path)
 
 
+@pytest.mark.ci_cases("in.mkv-srt-out.mp4-shift_jis")
 @WORDS
 @pytest.mark.parametrize(
     ("source", "codec", "target"), [("in.mkv", "srt", "out.mp4"), ("in.mp4", "mov_text", "out.mkv")]
@@ -122,6 +125,7 @@ def test_a_subtitle_that_cannot_be_converted_is_written_beside_the_result(tmp_pa
         assert any("Café".encode() in bytes(packet) for packet in container.demux(converted))
 
 
+@pytest.mark.slow
 def test_ass_keeps_its_styles(tmp_path):
     fast = Encoding(options={"deadline": "realtime", "cpu-used": "8"})
     copy(write_source(tmp_path / "in.mkv", [JAPANESE], "ass"), tmp_path / "out.webm", fast)
@@ -140,17 +144,20 @@ def test_the_file_follows_a_trim(tmp_path, source, codec, target):
     assert read_subtitle_files(tmp_path) == {"out.rus.srt": expected}
 
 
+@pytest.mark.slow
 def test_the_file_follows_slow_motion(tmp_path):
     copy(write_source(tmp_path / "in.mkv", [RUSSIAN]), tmp_path / "out.mp4", slow_motion=2)
     assert b"00:00:01,600 --> 00:00:02,400\n" + RUSSIAN in (tmp_path / "out.rus.srt").read_bytes()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("codec", ["srt", "ass"])
 def test_a_part_without_lines_gets_no_file(tmp_path, codec):
     copy(write_source(tmp_path / "in.mkv", [RUSSIAN], codec), tmp_path / "out.mp4", end_s=Fraction(1, 10))
     assert {path.name for path in tmp_path.iterdir()} == {"in.mkv", "out.mp4"}
 
 
+@pytest.mark.slow
 def test_another_file_moves_aside_and_a_repeat_adds_none(tmp_path):
     source = write_source(tmp_path / "in.mkv", [RUSSIAN, POLISH])
     (tmp_path / "out.rus.srt").write_bytes(b"mine")
@@ -164,11 +171,13 @@ def test_another_file_moves_aside_and_a_repeat_adds_none(tmp_path):
         assert read_subtitle_files(tmp_path) == expected
 
 
+@pytest.mark.slow
 def test_an_odd_language_tag_stays_out_of_the_name(tmp_path):
     copy(write_source(tmp_path / "in.mkv", [RUSSIAN], language="a/b"), tmp_path / "out.mp4")
     assert read_subtitle_files(tmp_path) == {"out.srt": format_srt(RUSSIAN)}
 
 
+@pytest.mark.slow
 def test_a_job_that_cannot_write_the_file_resumes(tmp_path, monkeypatch):
     def fail(*_):
         raise OSError(errno.ENOSPC, "No space left on device")
@@ -188,6 +197,7 @@ def run(*words):
     return done
 
 
+@pytest.mark.slow
 def test_restore_keeps_both_the_stream_and_the_file_beside_the_source(tmp_path):
     source = write_source(tmp_path / "in.mkv", [RUSSIAN])
     (tmp_path / "in.rus.srt").write_bytes(b"mine")
@@ -197,6 +207,7 @@ def test_restore_keeps_both_the_stream_and_the_file_beside_the_source(tmp_path):
     assert "in.2.rus.srt" in page.read_text(encoding="utf-8")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mp4", ".ts"])
 def test_notes_and_json_can_name_such_tags(tmp_path, suffix):
     source = write_source(tmp_path / "in.mkv", [RUSSIAN])

@@ -34,6 +34,7 @@ def write(path, images, **how):
     return write_video(path, [512 * n for n in range(len(images))], images=images, size=(HEIGHT, WIDTH), **how)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_named_part_is_kept_and_the_aspect_ratio_follows(tmp_path):
     source = write(tmp_path / "in.mkv", moments(3), aspect=Fraction(4, 3))
@@ -92,6 +93,7 @@ def test_only_what_is_a_bar_throughout_is_removed():
         assert find_bars(samples) == Crop()
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_picture_between_the_samples_is_reported(tmp_path, monkeypatch):
     images = [framed(image, 20, 20) for image in moments(4)] + moments(1)
@@ -190,6 +192,7 @@ def test_the_subtitles_of_a_cropped_file_have_its_canvas(tmp_path):
         assert shown("dvdsub", bytes(next(container.demux(stream))))[0] == (30, 47, 40, 8)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_pictures_of_a_sup_file_follow_the_crop(tmp_path):
     source = write(tmp_path / "in.mkv", moments(3))

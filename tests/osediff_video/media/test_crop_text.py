@@ -42,6 +42,12 @@ def with_data(image, rows, seed=0):
     return result
 
 
+@pytest.mark.ci_cases(
+    "No.-235-192-256-24-12",
+    "I-235-192-256-24-12",
+    "jump, why-170-192-256-24-12",
+    "Not today, dear.Not today, dear.-235-192-256-24-12",
+)
 @pytest.mark.parametrize(
     ("height", "width", "bar", "size"), [(192, 256, 24, 12), (480, 720, 60, 24), (360, 640, 45, 16)]
 )
@@ -75,6 +81,7 @@ def test_a_data_line_without_a_bar_crops_nothing():
     assert find_bars([with_data(moments(1)[0][..., 0] // 2 + 60, [0])]) == Crop()
 
 
+@pytest.mark.slow
 def test_a_data_line_is_no_loss(tmp_path):
     images = [with_data(framed(image, 16, 16), [0, 1], n) for n, image in enumerate(moments(4))]
     source = write(tmp_path / "in.mkv", images, options={"crf": "23"})

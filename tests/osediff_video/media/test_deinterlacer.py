@@ -165,6 +165,7 @@ def read_frames(path, **options):
     return list(open_source(path, VideoOptions(**options))[0].frames())
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("mode", ["auto", "on"])
 def test_a_job_uses_it_unless_told_otherwise(source, tmp_path, mode):

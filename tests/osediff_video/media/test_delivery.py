@@ -53,6 +53,7 @@ def in_milliseconds(path, times_s, rate, **how):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rate", "name", "start_s"),
     [(FILM, "a.mp4", None), (Fraction(30), "a.mov", Fraction(1, 3)), (2 / NTSC, "a.mp4", None)],
@@ -65,6 +66,7 @@ def test_a_rate_that_matroska_rounded_is_constant_again(tmp_path, rate, name, st
         assert container.streams.video[0].average_rate == rate
 
 
+@pytest.mark.slow
 def test_a_transport_stream_states_its_constant_rate_in_the_header(tmp_path):
     source = in_milliseconds(tmp_path / "in.mkv", [number / FILM for number in range(12)], FILM)
     result = copy(source, tmp_path / "out.ts")
@@ -81,6 +83,7 @@ def test_a_transport_stream_of_a_few_packets_can_be_read(tmp_path, frames):
     assert result.verification.ok and len(read_times(result.target)) == frames
 
 
+@pytest.mark.slow
 def test_flagged_pulldown_becomes_film_and_a_variable_rate_stays(tmp_path):
     times = [(number * 5 // 2) * NTSC / 2 for number in range(24)]
     result = copy(in_milliseconds(tmp_path / "soft.mkv", times, 1 / NTSC), tmp_path / "soft.mp4")
@@ -91,6 +94,7 @@ def test_flagged_pulldown_becomes_film_and_a_variable_rate_stays(tmp_path):
     assert read_times(copy(source, tmp_path / "uneven.mp4").target) == read_times(source)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("frames", "rate"), [(as_film(moments(36, 5))[:43], FILM), (as_video(moments(40)), 2 / NTSC)])
 def test_deinterlaced_video_has_a_constant_rate_to_its_last_frame(tmp_path, frames, rate):
     assert steps(copy(write_woven(tmp_path / "in.mkv", frames), tmp_path / "out.mp4").target) == {1 / rate}
@@ -105,6 +109,7 @@ def still_scene(path, count):
     return write_video(path, list(range(count)), images=images, size=(HEIGHT, WIDTH), **how)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("encoding", "bits"),
     [
@@ -127,6 +132,7 @@ def test_a_bitrate_is_met_without_a_drop_between_segments(tmp_path, encoding, bi
     assert copy(source, tmp_path / "out.mkv", encoding).already_finished and len(list(tmp_path.iterdir())) == 2
 
 
+@pytest.mark.slow
 def test_the_final_encode_reports_its_progress_and_can_be_interrupted(tmp_path):
     source, encoding, seen = still_scene(tmp_path / "in.mkv", 30), Encoding(bitrate="12k"), []
 
@@ -145,6 +151,7 @@ def test_the_final_encode_reports_its_progress_and_can_be_interrupted(tmp_path):
     assert [(one.final_pass, one.encoded) for one in seen[:60]] == [(n, k + 1) for n in (1, 2) for k in range(30)]
 
 
+@pytest.mark.slow
 def test_film_with_30p_says_that_its_rate_varies(tmp_path):
     truth = moments(68, step=4)
     result = copy(write_woven(tmp_path / "in.mkv", as_film(truth[:48]) + truth[48:]), tmp_path / "out.mp4")
@@ -185,6 +192,7 @@ def test_segments_with_other_headers_are_never_joined_unnoticed(tmp_path, monkey
     assert not check.ok and "number 24" in str(check)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("codec", "name"), [("x265", "a.mp4"), ("x264", "a.ts"), ("av1", "a.mp4"), ("prores", "a.mov")]
 )
@@ -193,6 +201,7 @@ def test_segments_of_one_encoder_are_joined_as_they_are(tmp_path, codec, name):
     assert result.verification.ok and not any("again" in note for note in result.notes)
 
 
+@pytest.mark.slow
 def test_the_audio_of_a_trimmed_job_is_verified(tmp_path, monkeypatch):
     source, part = tmp_path / "in.mkv", {"start_s": Fraction(3), "end_s": Fraction(4)}
     with av.open(str(source), "w") as output:

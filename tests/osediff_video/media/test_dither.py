@@ -33,9 +33,9 @@ def test_bars_and_texture_are_only_rounded():
     assert np.array_equal(rounded(luma), luma.round())
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("scale", [2, 4])
-@pytest.mark.sample(1)
 def test_a_denoised_sky_is_dithered(tmp_path, scale):
     sky = 60 + 0.12 * np.indices((4, 48, 64, 3))[2] + np.random.default_rng(0).normal(0, 3, (4, 48, 64, 1))
     source = write_clip(tmp_path / "in.mkv", list(sky.round().astype(np.uint8)), rate=25)

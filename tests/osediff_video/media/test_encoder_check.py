@@ -144,6 +144,7 @@ while thread.is_alive():
 """
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_warning_of_another_thread_at_the_end_of_a_trial_is_harmless(tmp_path):
     source = write_video(tmp_path / "in.mp4", [0, 512])

@@ -35,6 +35,7 @@ print(hashlib.sha256(b"".join(bytes(packet) for packet in packets)).hexdigest())
 """
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("codec", ["libx264", pytest.param("libx265", marks=pytest.mark.slow)])
 def test_packets_do_not_depend_on_what_memory_held_before(codec):

@@ -64,6 +64,7 @@ def captions(path):
         return [captions_of(frame) for frame in container.decode(video=0)]
 
 
+@pytest.mark.ci_cases(".mkv-av1")
 @pytest.mark.parametrize(
     ("suffix", "codec"), [(".mkv", "x264"), (".mp4", "x264"), (".ts", "x264"), (".mp4", "x265"), (".mkv", "av1")]
 )
@@ -75,6 +76,7 @@ def test_captions_stay_with_their_frames(tmp_path, suffix, codec):
     assert captions(result.target) == captions(source) and result.verification.ok
 
 
+@pytest.mark.slow
 def test_captions_move_with_a_cut(tmp_path):
     source = write_captioned(tmp_path / "in.mkv")
     copy(source, tmp_path / "out.mkv", start_s=Fraction(1, 5))
@@ -154,6 +156,7 @@ def test_stereo_is_kept_by_matroska_and_named_elsewhere(tmp_path):
         copy(source, tmp_path / "out.mp4", strict=True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mkv", ".ts"])
 def test_a_second_video_is_copied_and_it_is_said(tmp_path, suffix):
     first, second = write_video(tmp_path / "a.mkv", [0, 512, 1024]), tmp_path / "two.mkv"

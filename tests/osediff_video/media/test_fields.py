@@ -48,8 +48,8 @@ def psnr(images, truth):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("first", "flag"), [("tff", None), ("bff", None), ("bff", "bff"), ("bff", "tff")])
-@pytest.mark.sample(2)
 def test_each_field_becomes_an_image_at_its_time(tmp_path, first, flag):
     truth = moments(32)
     source = write_woven(tmp_path / "in.mkv", as_video(truth, first), PAL, flag)
@@ -71,6 +71,7 @@ def test_one_image_for_each_frame_where_that_is_asked_for(tmp_path, first):
     assert len(times) == 16 and not notes and psnr(images, truth[::2]) > 35
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("first", "flag"), [("bff", None), ("tff", "tff")])
 def test_telecined_film_is_film_again(tmp_path, first, flag):
     truth = moments(64, step=5)
@@ -84,6 +85,7 @@ def test_telecined_film_is_film_again(tmp_path, first, flag):
     assert max(abs(step - NTSC * 5 / 4) for step in steps) <= Fraction(1, 1000)
 
 
+@pytest.mark.slow
 def test_film_with_video_between_keeps_the_motion_of_both(tmp_path):
     film, video = moments(96, step=5), moments(60, seed=1)
     source = write_woven(tmp_path / "in.mkv", as_film(film[:48]) + as_video(video) + as_film(film[48:]))
@@ -94,6 +96,7 @@ def test_film_with_video_between_keeps_the_motion_of_both(tmp_path):
     assert lengths.count(0.5) >= 58 and sum(1.2 <= length <= 1.3 for length in lengths) >= 90
 
 
+@pytest.mark.slow
 def test_fields_that_lie_in_different_frames_come_together(tmp_path):
     truth = moments(61, step=5)
     source = write_woven(tmp_path / "in.mkv", [woven(b, a) for a, b in pairwise(truth)], PAL)
@@ -102,6 +105,7 @@ def test_fields_that_lie_in_different_frames_come_together(tmp_path):
     assert psnr(images[-58:], truth[-59:-1]) > 35  # the first frame has a field of its own
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("flag", [None, "tff"])
 def test_whole_images_stay_as_they_are(tmp_path, flag):
     source = write_woven(tmp_path / "in.mkv", moments(40, step=5), flag=flag)
@@ -119,6 +123,7 @@ def test_a_running_clock_is_no_interlaced_video(shared, name):
     assert not notes
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [(160, 90), (320, 180)])
 def test_drawn_shapes_of_few_pixels_are_no_interlaced_video(tmp_path, size):
     """The test picture of FFmpeg: hard edges, noise and digits fit the next image nearly as well as their own."""
@@ -139,6 +144,7 @@ def test_one_place_alone_makes_no_video_interlaced(tmp_path):
     assert as_found(info, Fields(Counter(whole=1, video=2)))[0].kind == "fields"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rows", [2, -2])
 def test_a_page_that_scrolls_is_no_interlaced_video(tmp_path, rows):
     page = Image.new("RGB", (128, 400), "white")
@@ -149,12 +155,14 @@ def test_a_page_that_scrolls_is_no_interlaced_video(tmp_path, rows):
     assert len(images) == len(frames) and not notes
 
 
+@pytest.mark.slow
 def test_where_nothing_moves_the_file_has_the_word(tmp_path):
     for flag, count in ((None, 30), ("tff", 60)):
         source = write_woven(tmp_path / f"{flag}.mkv", moments(1) * 30, flag=flag)
         assert len(images_of(source)[0]) == count
 
 
+@pytest.mark.ci_cases("film")
 @pytest.mark.parametrize("kind", ["fields", "film"])
 def test_any_place_is_reached_by_its_bookmark_and_by_its_time(tmp_path, monkeypatch, kind):
     """So segments can be made alone: the groups of film do not depend on where reading begins."""
@@ -192,6 +200,7 @@ def test_work_of_the_first_releases_keeps_one_frame_for_each(tmp_path, make, fla
     assert len(list(begun.frames())) == len(images_of(source, deinterlace="off")[1])
 
 
+@pytest.mark.slow
 def test_a_single_rate_result_is_compared_with_the_same_moments_of_its_source(tmp_path):
     source = write_woven(tmp_path / "in.mkv", as_video(moments(40)), flag="tff")
     result = copy(source, tmp_path / "out.mkv", deinterlace="on").target

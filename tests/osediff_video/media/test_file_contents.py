@@ -63,6 +63,7 @@ def test_chapters_with_gaps_keep_their_ends(tmp_path, suffix):
     assert chapters_of(back) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mp4", ".mov", ".mkv"])
 def test_tags_of_any_name_stay(tmp_path, suffix):
     source = write_file(tmp_path / "in.mp4", PHONE)
@@ -75,6 +76,7 @@ def test_tags_of_any_name_stay(tmp_path, suffix):
     assert "location" in tags
 
 
+@pytest.mark.slow
 def test_titles_stay_where_players_look_beside_tags_of_other_names(tmp_path):
     source = write_file(tmp_path / "in.mkv", {"title": "A title", "rating": "5", "sort_album": "Album, The"})
     copy(source, tmp_path / "out.mp4", strict=True)

@@ -87,19 +87,20 @@ PROGRESSIVE = {
 }
 
 
-@pytest.mark.pairwise
+@pytest.mark.ci_cases("a small louvre-30-mpeg4", "slanted slats-25-libx264")
 @pytest.mark.parametrize(("fps", "codec"), [(25, "libx264"), (60, "ffv1"), (30, "mpeg4")])
 @pytest.mark.parametrize("name", PROGRESSIVE)
-@pytest.mark.sample(11)
 def test_fine_patterns_are_left_alone(tmp_path, name, fps, codec):
     assert is_untouched(write(tmp_path / "in.mkv", PROGRESSIVE[name](), fps, codec))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["progressive_louvres.mp4", "dithered_game.mp4"])
 def test_the_reported_videos_are_left_alone(shared, name):
     assert is_untouched(shared / "cases" / "content" / name)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first", ["tff", "bff"])
 def test_interlacing_beside_a_pattern_overrules_the_flag(tmp_path, first):
     frames = as_video(moments(2 * COUNT), first)
@@ -109,6 +110,7 @@ def test_interlacing_beside_a_pattern_overrules_the_flag(tmp_path, first):
     assert len(images) == 2 * COUNT and ("top" if first == "tff" else "bottom") in notes[0]
 
 
+@pytest.mark.slow
 def test_combs_in_a_capture_that_repeats_each_frame_are_removed(tmp_path):
     frames = [frame for frame in as_video(moments(COUNT)) for _ in range(2)]
     assert not is_untouched(write(tmp_path / "in.mkv", frames, 60))
@@ -128,10 +130,9 @@ DECISIONS = {
 }
 
 
-@pytest.mark.pairwise
+@pytest.mark.ci_cases("progressive-False", "double rate-False", "inverse telecine-False", "field matching-True")
 @pytest.mark.parametrize("is_split", [False, True])
 @pytest.mark.parametrize("decision", DECISIONS)
-@pytest.mark.sample(2)
 def test_a_job_of_a_release_goes_on_with_the_frame_times_that_it_began_with(tmp_path, decision, is_split):
     source, target = write(tmp_path / "in.mkv", slats("sway"), 30), tmp_path / "out.mkv"
     detected = Detected(DECISIONS[decision], None)

@@ -23,7 +23,7 @@ pytestmark = pytest.mark.integration
 TIMES = [512 * n for n in range(12)]
 
 
-@pytest.mark.pairwise
+@pytest.mark.slow
 @pytest.mark.parametrize("mirrored", [False, True])
 @pytest.mark.parametrize("degrees", [0, 90, 180, 270])
 def test_images_come_out_as_players_show_them(tmp_path, degrees, mirrored):
@@ -106,6 +106,7 @@ def test_wrong_video_options_are_refused():
             VideoOptions(**wrong)
 
 
+@pytest.mark.slow
 def test_a_size_outside_the_models_range_is_refused(tmp_path):
     source = write_video(tmp_path / "in.mp4", TIMES)
     for size in ("16x12", "4k"):
@@ -157,6 +158,7 @@ def combing(image):
     return np.abs(luma[1:-1] - (luma[:-2] + luma[2:]) / 2).mean()
 
 
+@pytest.mark.slow
 def test_a_frame_becomes_one_image_where_that_is_asked_for(tmp_path):
     source = interlaced(tmp_path / "in.mkv")
     raw, result = read(source), copy(source, tmp_path / "out.mkv", Encoding("ffv1"), deinterlace="on")
@@ -293,6 +295,7 @@ def test_a_channel_that_nobody_wrote_is_no_transparency(tmp_path, codec, value, 
     assert np.abs(read(path)[0].image - image[..., :3].astype(int)).max() <= 1
 
 
+@pytest.mark.slow
 def test_edges_that_the_container_hides_stay_hidden(tmp_path):
     """Matroska says it in the place of its unit of display, which takes as many bytes."""
     path = write_video(tmp_path / "whole.mkv", [0, 512])

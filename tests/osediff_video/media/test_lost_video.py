@@ -13,7 +13,8 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from osediff_video import Encoding, VideoOptions, api
+import osediff_video
+from osediff_video import Encoding, VideoOptions
 from osediff_video.files.suffixes import PIPE
 from osediff_video.planning.order import Order
 from osediff_video.run.processes import pool
@@ -102,12 +103,14 @@ def test_a_second_or_an_unknown_amount_is_serious(faults, is_partial, is_serious
     assert Faults(**json.loads(json.dumps(asdict(faults)))) == faults
 
 
+@pytest.mark.ci_cases(
+    ".mkv-zeroed", ".mp4-zeroed", ".mov-zeroed", ".ts-zeroed", ".mpg-zeroed", ".webm-zeroed", ".avi-cut"
+)
 @pytest.mark.parametrize(
     ("suffix", "kind"),
     [(suffix, "zeroed") for suffix in CODECS]
     + [(suffix, "cut") for suffix in (".mkv", ".ts", ".avi", ".mpg", ".webm")],
 )
-@pytest.mark.sample(4)
 def test_a_hole_is_measured(encode, tmp_path, suffix, kind):
     faults, count = read_faults(tmp_path / f"in{suffix}", damage(encode(suffix), suffix, kind))
     assert 250 < count < 400 and faults.is_serious
@@ -238,7 +241,7 @@ def test_a_lost_end_counts_up_to_the_selected_end(encode, tmp_path):
     assert read_faults(path, end_s=end_s + 2)[0].total_lost_s == pytest.approx(2, abs=0.2)
 
 
-@pytest.mark.sample(1)
+@pytest.mark.ci_cases(".mkv")
 @pytest.mark.integration
 @pytest.mark.parametrize("suffix", [".mkv", ".mp4", ".ts", ".avi"])
 def test_every_kind_of_job_reports_the_same_loss(encode, tmp_path, monkeypatch, suffix):
@@ -251,12 +254,15 @@ def test_every_kind_of_job_reports_the_same_loss(encode, tmp_path, monkeypatch, 
     make_range(order, PlainResize(), plan_job(order, PlainResize()).segments)
     split = assemble_job(order.target)
     monkeypatch.setattr(pool, "count_processes", lambda *_: 2)
-    shared = api.upscale(source, tmp_path / "shared.mkv", model="none", scale=1, video=options, encoding=LOSSLESS)
+    shared = osediff_video.upscale(
+        source, tmp_path / "shared.mkv", model="none", scale=1, video=options, encoding=LOSSLESS
+    )
     assert resumed.resumed == 400 and expected.is_serious
     for result in (resumed, split, shared):
         assert result.verification.ok and result.faults.total_lost_s == expected.total_lost_s
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_resumed_image_sequence_counts_its_earlier_damage(tmp_path):
     (tmp_path / "in").mkdir()
@@ -271,6 +277,7 @@ def test_a_resumed_image_sequence_counts_its_earlier_damage(tmp_path):
     assert result.resumed > 10 and result.faults.total_lost_s == 2.5
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_frames_that_a_damaged_source_never_gives_do_not_fail_the_verification(encode, tmp_path):
     source = tmp_path / "in.mkv"

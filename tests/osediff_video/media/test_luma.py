@@ -20,10 +20,10 @@ def test_chroma_and_the_matrix_do_not_change_it(matrix, color_range, ends):
     assert (frame.colorspace, frame.color_range) == (matrix, color_range)
 
 
+@pytest.mark.ci_cases("one segment-YCgCo")
 @pytest.mark.integration
 @pytest.mark.parametrize("matrix", [8, 10, 14], ids=["YCgCo", "constant luminance", "ICtCp"])
 @pytest.mark.parametrize("frames", [20, 30], ids=["one segment", "two segments"])
-@pytest.mark.sample(1)
 def test_a_matrix_that_ffmpeg_cannot_convert_is_kept(tmp_path, matrix, frames):
     with av.open(tmp_path / "in.mp4", "w") as container:
         stream = container.add_stream("libx264", 6, width=64, height=64)

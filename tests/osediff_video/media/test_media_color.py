@@ -86,6 +86,7 @@ def test_a_tagged_video_is_read_by_its_tag_and_an_untagged_one_by_its_size(tmp_p
             assert np.abs(first.astype(int) - image).max() <= 2
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_colours_that_the_container_alone_names_hold(tmp_path):
     """FFmpeg's decoder of HEVC forgets them."""

@@ -49,6 +49,7 @@ def test_a_video_cut_before_its_index(video, tmp_path):
         probe(tmp_path / "cut.mp4")
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_damaged_frame_is_replaced_by_the_last_good_one(tmp_path):
     times = [40 * n for n in range(10)]
@@ -65,6 +66,7 @@ def test_a_damaged_frame_is_replaced_by_the_last_good_one(tmp_path):
     assert result.faults.repeated == [240] and "1 damaged frame" in str(result.faults) and result.verification.ok
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_video_that_is_cut_off_is_taken_as_far_as_it_goes(tmp_path):
     source = write_video(tmp_path / "video.mkv", [40 * n for n in range(100)], time_base=Fraction(1, 1000))

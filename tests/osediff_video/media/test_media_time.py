@@ -22,6 +22,7 @@ UNEVEN = [0, 300, 1700, 1701, 4000, 4512, 9000, 9100, 20000, 20400, 31000, 31001
 LATE = [12800 * 10 + 512 * n for n in range(12)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pts", [STEADY, UNEVEN, LATE], ids=["steady", "uneven", "late"])
 @pytest.mark.parametrize("suffix", [".mp4", ".mov"])
 def test_times_are_exact_in_mp4(tmp_path, pts, suffix):
@@ -34,12 +35,14 @@ def test_times_are_exact_in_mp4(tmp_path, pts, suffix):
     assert read_times(tmp_path / f"out{suffix}") == [p * Fraction(1, 12800) for p in pts]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pts", [STEADY, UNEVEN, LATE], ids=["steady", "uneven", "late"])
 def test_times_are_within_half_a_millisecond_in_matroska(tmp_path, pts):
     check = copy(write_video(tmp_path / "in.mp4", pts), tmp_path / "out.mkv").verification
     assert check.ok and check.largest_error_s <= Fraction(1, 2000)
 
 
+@pytest.mark.slow
 def test_the_last_frames_duration_is_kept(tmp_path):
     source = write_video(tmp_path / "in.mp4", UNEVEN, last_duration=7777)
     copy(source, tmp_path / "out.mp4")
@@ -72,6 +75,7 @@ def test_a_late_start_does_not_lengthen_the_video(tmp_path, suffix, sound_from):
     assert probe(source).frame_count_estimate == pytest.approx(len(times), abs=1)
 
 
+@pytest.mark.slow
 def test_a_missing_frame_or_a_moved_one_is_noticed(tmp_path):
     source = write_video(tmp_path / "in.mp4", STEADY)
     facts = probe(source)
@@ -81,7 +85,7 @@ def test_a_missing_frame_or_a_moved_one_is_noticed(tmp_path):
     assert not moved.ok and "FAILED" in str(moved)
 
 
-@pytest.mark.pairwise
+@pytest.mark.slow
 @pytest.mark.parametrize(("source", "target"), [(".mp4", ".mp4"), (".mkv", ".mkv"), (".mp4", ".mkv"), (".mp4", ".mov")])
 @pytest.mark.parametrize("start", [Fraction(0), Fraction(1, 3)])
 def test_sound_is_copied_byte_by_byte_and_stays_in_sync(tmp_path, source, target, start):
@@ -97,6 +101,7 @@ def test_sound_is_copied_byte_by_byte_and_stays_in_sync(tmp_path, source, target
         assert [stream.metadata.get("language") for stream in container.streams.audio] == ["eng", "fra"]
 
 
+@pytest.mark.slow
 def test_sound_and_images_are_interleaved(tmp_path):
     source = write_video(tmp_path / "in.mp4", STEADY, sound_from=Fraction(0))
     copy(source, tmp_path / "out.mp4")
@@ -105,6 +110,7 @@ def test_sound_and_images_are_interleaved(tmp_path):
     assert "audio" in kinds[:8] and "video" in kinds[-25:]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("pix_fmt", "worst"),
     [("bgr0", 0), ("yuv444p", 1), ("yuv420p", 2), ("yuv422p", 2), ("gray", 1), ("gbrp10le", 0), ("yuv444p12le", 1)],
@@ -136,6 +142,7 @@ def smooth(index, dtype):
     return np.rint((0.5 + 0.3 * np.stack(waves, -1)) * np.iinfo(dtype).max).astype(dtype)
 
 
+@pytest.mark.slow
 def test_ten_bits_stay_more_than_eight(tmp_path):
     ramp = np.linspace(0, 65535, 64 * 48).reshape(48, 64, 1).repeat(3, 2).astype(np.uint16)
     source = write_video(
@@ -154,6 +161,7 @@ def test_ten_bits_stay_more_than_eight(tmp_path):
     assert probe(tmp_path / "default.mp4").pix_fmt == "yuv420p10le"
 
 
+@pytest.mark.slow
 def test_odd_sizes_become_even_unless_they_are_requested(tmp_path):
     source = write_video(tmp_path / "in.mkv", [0, 40], time_base=Fraction(1, 1000), codec="ffv1", size=(33, 51))
     even = probe(copy(source, tmp_path / "even.mp4").target)
@@ -163,6 +171,7 @@ def test_odd_sizes_become_even_unless_they_are_requested(tmp_path):
     assert (again.width, again.height) == (51, 33) and any("odd" in note for note in result.notes)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("tags", [(1, 1, 1, 1), (6, 2, 6, 6), (9, 1, 9, 14)])
 def test_colour_tags_and_pixel_aspect_are_kept(tmp_path, tags):
     source = write_video(tmp_path / "in.mp4", [0, 512], tags=tags, aspect=Fraction(16, 11))
@@ -182,6 +191,7 @@ def test_what_is_expected_of_a_part_is_the_part(tmp_path, start, end, frames):
     assert abs(open_source(source, part)[0].info.frame_count_estimate - frames) <= 1
 
 
+@pytest.mark.ci_cases("in.ts")
 @pytest.mark.parametrize("name", ["in.ts", "in.mkv", "in.mp4"])
 def test_start_and_end_count_from_the_first_frame(tmp_path, name):
     """A recording of a broadcast starts anywhere on its clock: a user who watches it sees it start at zero."""
@@ -201,6 +211,7 @@ def test_start_and_end_count_from_the_first_frame(tmp_path, name):
     assert -0.03 < times[0] < 0.05 and 0.4 < times[-1] < 0.51  # of one second of sound the second half
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv"])
 @pytest.mark.parametrize("end", [None, Fraction(1)])
 def test_what_was_cut_out_of_a_broadcast_begins_at_zero(tmp_path, suffix, end):

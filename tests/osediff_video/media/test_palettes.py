@@ -19,6 +19,7 @@ def convert(frames, folder):
         return np.float32([frame.to_ndarray(format="rgb24") for frame in container.decode(video=0)])
 
 
+@pytest.mark.slow
 def test_every_grey_stays(tmp_path):
     grey = [frame[..., :1].repeat(3, 2) for frame in COLORFUL]
     assert np.array_equal(convert(grey, tmp_path), grey)
@@ -35,6 +36,7 @@ def test_many_colours_are_as_right_on_average_as_with_exact_matching(tmp_path, m
     assert quick != exact and quick < 1.05 * exact
 
 
+@pytest.mark.slow
 def test_thin_lines_of_large_graphics_keep_their_colours(tmp_path):
     frame = np.full((720, 1280, 3), 255, np.uint8)
     frame[:, 100:103] = 255 * np.eye(3, dtype=np.uint8)

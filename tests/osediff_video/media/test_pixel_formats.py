@@ -63,6 +63,7 @@ def test_a_format_that_players_refuse_gets_a_warning(codec, pix_fmt, warns):
     assert ["--pix-fmt" in note and not isinstance(note, Remark) for note in notes] == [True] * warns
 
 
+@pytest.mark.slow
 def test_strict_counts_what_the_encoder_cannot_hold(tmp_path):
     source = write_video(tmp_path / "in.mkv", [0, 512, 1024], pix_fmt="yuv444p")
     with pytest.raises(OutputError, match="4:2:0"):
@@ -70,6 +71,7 @@ def test_strict_counts_what_the_encoder_cannot_hold(tmp_path):
     copy(source, tmp_path / "full.mp4", Encoding(pix_fmt="yuv444p"), strict=True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("suffix", "codec"), [(".mov", "prores"), (".mkv", "ffv1"), (".webm", None), (".mp4", "x264")])
 def test_hdr_keeps_its_tags_and_depth(tmp_path, suffix, codec):
     images = [sample_image(number, dtype=np.uint16) for number in range(3)]

@@ -38,6 +38,7 @@ def differ(first, second):
     return np.abs(read_frame(first).astype(int) - read_frame(second)).mean()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["out.mkv", "out.ts", "out.gif", "out/%d.png"])
 def test_the_result_plays_upright_in_every_format(source, name):
     result = upscale(source, source.parent / name, model="none", scale=1, video=KEPT)
@@ -66,6 +67,7 @@ def begin_unrotated(source, target, monkeypatch):
     return run, folder
 
 
+@pytest.mark.ci_cases("out/%d.png-90")
 @pytest.mark.parametrize(
     ("name", "degrees"), [("out.ts", 90), ("out.gif", 270), ("out/%d.png", 90), ("out/%d.png", 180)]
 )
@@ -93,6 +95,7 @@ def fresh_half_turn(tmp_path_factory):
     return read_images(upscale(source, source.parent / "out/%d.png", model="none", scale=2, video=KEPT).target)
 
 
+@pytest.mark.ci_cases("00000.mkv")
 @pytest.mark.parametrize("name", ["result.rotated", "00000.json", "00000.mkv", "manifest.json"])
 def test_an_interrupted_rotation_turns_no_segment_twice(tmp_path, monkeypatch, name, fresh_half_turn):
     """Half a turn keeps the size, so that only the order of the renames tells what is done."""
@@ -116,6 +119,7 @@ def test_an_interrupted_rotation_turns_no_segment_twice(tmp_path, monkeypatch, n
     assert np.abs(np.subtract(read_images(result.target), fresh_half_turn)).mean() < 0.5
 
 
+@pytest.mark.slow
 def test_a_preview_shows_both_sides_upright(source):
     made = preview(source, source.parent, model="none", at_s=0, video=KEPT)
     assert read_frame(made.before).shape == (96, 64, 3) and differ(made.before, made.after) < 5

@@ -57,6 +57,7 @@ def write_sound(
     return path
 
 
+@pytest.mark.ci_cases("a.mkv-tta-stereo-48000-.mkv")
 @pytest.mark.parametrize(
     ("name", "codec", "layout", "rate", "target"),
     [
@@ -74,7 +75,6 @@ def write_sound(
         ("a.mkv", "tta", "stereo", 48000, ".mkv"),
     ],
 )
-@pytest.mark.sample(6)
 def test_any_sound_is_converted_and_heard_when_it_was(tmp_path, name, codec, layout, rate, target):
     source = write_sound(tmp_path / name, codec, layout, rate)
     assert "convert" in [plan.action for plan in plan_streams(source, CONTAINERS[target]) if plan.kind == "audio"]
@@ -94,6 +94,7 @@ def test_dropped_audio_names_the_kind_of_output(tmp_path, target, named):
     assert named in audio.reason
 
 
+@pytest.mark.slow
 def test_aac_is_written_on_request_in_slow_motion_too(tmp_path):
     source = write_sound(tmp_path / "a.mp4", "aac", "stereo", 48000)
     options = VideoOptions(audio="aac", slow_motion=2)
@@ -132,6 +133,7 @@ def test_sound_without_loss_keeps_its_bits(tmp_path, sample):
         assert next(container.decode(audio=0)).format.name == sample
 
 
+@pytest.mark.slow
 def test_a_part_takes_converted_sound_of_its_own_time(tmp_path):
     """Nothing but the codec changes here, so that the units of time stay those of the file."""
     source = write_sound(tmp_path / "a.mkv", "vorbis", "stereo", 48000)
@@ -150,6 +152,7 @@ def test_sound_that_begins_late_in_a_broadcast_is_found(tmp_path):
     assert len(packets(tmp_path / "out.mkv", "audio")) == len(packets(source, "audio"))
 
 
+@pytest.mark.slow
 def test_sound_of_an_ogg_goes_into_mp4(tmp_path):
     """After a seek, as for a trial, its last packet lasts for days."""
     source = write_sound(tmp_path / "a.ogv", "vorbis", "stereo", 48000, video="libvpx")
@@ -187,6 +190,7 @@ def with_other_sound(source: Path, target: Path, sounds: list[bytes]) -> Path:
     return target
 
 
+@pytest.mark.slow
 def test_sound_that_changes_its_channels_is_converted_to_the_end(tmp_path):
     whole = write_sound(tmp_path / "whole.mkv", "ac3", "stereo", 48000)
     source = with_other_sound(whole, tmp_path / "a.mkv", encoded("ac3", "stereo") + encoded("ac3", "5.1(side)"))

@@ -42,10 +42,9 @@ def remux(source, target, change, **options):
     return target
 
 
-@pytest.mark.pairwise
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv", ".avi", ".mov"])
 @pytest.mark.parametrize("share", [0.5, 0.85])
-@pytest.mark.sample(3)
 def test_a_file_that_ends_early_is_not_complete(tmp_path, suffix, share):
     codec = {"codec": "mpeg4", "time_base": Fraction(1, 25)} if suffix == ".avi" else {}
     pts = list(range(100)) if suffix == ".avi" else STEADY
@@ -60,6 +59,7 @@ def test_a_file_that_ends_early_is_not_complete(tmp_path, suffix, share):
     assert not result.complete and result.frames < 100 and "ends early" in str(result.faults)
 
 
+@pytest.mark.slow
 def test_a_transport_stream_that_stops_within_a_packet_is_not_complete(tmp_path):
     whole = write_video(tmp_path / "whole.ts", STEADY[:30])
     assert copy(whole, tmp_path / "a.mkv").complete
@@ -67,6 +67,7 @@ def test_a_transport_stream_that_stops_within_a_packet_is_not_complete(tmp_path)
     assert not copy(tmp_path / "cut.ts", tmp_path / "b.mkv").complete
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mkv", ".mp4"])
 @pytest.mark.parametrize("count", [1, 10])
 def test_sound_that_goes_on_after_the_last_image_is_no_fault(tmp_path, suffix, count):
@@ -85,12 +86,14 @@ def test_frames_before_the_first_that_decodes_are_counted(tmp_path, suffix):
     assert "15 frames at" in str(result.faults)
 
 
+@pytest.mark.slow
 def test_a_part_that_begins_between_key_frames_lacks_nothing(tmp_path):
     source = write_video(tmp_path / "in.mkv", [512 * n for n in range(400)], options={"g": "90", "bf": "2"})
     result = copy(source, tmp_path / "out.mkv", start_s=Fraction(13), end_s=Fraction(14))
     assert result.frames == 25 and not result.faults
 
 
+@pytest.mark.slow
 def test_a_packet_that_gives_no_frame_and_no_error_is_stood_in_for(tmp_path):
     source = write_video(tmp_path / "in.mkv", STEADY, options={"bf": "0", "g": "25"})
     empty = b"\0\0\0\2\x09\xf0"  # an access unit delimiter alone
@@ -101,6 +104,7 @@ def test_a_packet_that_gives_no_frame_and_no_error_is_stood_in_for(tmp_path):
     assert np.array_equal(frames[29].image, frames[30].image) and np.array_equal(frames[29].image, frames[31].image)
 
 
+@pytest.mark.ci_cases("mpeg2video-options4")
 @pytest.mark.parametrize(
     ("codec", "options"),
     [
@@ -131,6 +135,7 @@ def joined(tmp_path, first, second):
     return path
 
 
+@pytest.mark.slow
 def test_joined_recordings_follow_each_other(tmp_path):
     one = write_video(tmp_path / "one.ts", STEADY[:50], sound_from=Fraction(0))
     two = write_video(tmp_path / "two.ts", STEADY[:50], sound_from=Fraction(0))
@@ -176,6 +181,7 @@ def test_a_change_of_size_is_said_and_keeps_the_aspect(tmp_path):
         copy(source, tmp_path / "strict.mkv", strict=True)
 
 
+@pytest.mark.slow
 def test_transparency_that_begins_later_is_kept(tmp_path):
     path = tmp_path / "in.mkv"
     with av.open(str(path), "w") as output:
@@ -196,6 +202,7 @@ def test_transparency_that_begins_later_is_kept(tmp_path):
     assert frames[0].alpha.min() == 255 and frames[-1].alpha.max() == 100
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", ["Pilot:1.mp4", "file:x.mp4", "data:x.mp4", "concat:a|b.mp4", "pipe:0.mp4", "http:x.mp4"]
 )
@@ -207,6 +214,7 @@ def test_every_name_is_a_file(tmp_path, monkeypatch, name):
     assert copy(Path(name), Path("out:1.mkv")).frames == 5 and (tmp_path / "out:1.mkv").is_file()
 
 
+@pytest.mark.slow
 def test_slow_work_after_the_decoder_is_not_taken_for_a_dead_decoder(tmp_path, monkeypatch):
     from osediff_video.pipeline import analysis
 
@@ -225,6 +233,7 @@ def test_slow_work_after_the_decoder_is_not_taken_for_a_dead_decoder(tmp_path, m
     assert not pauses
 
 
+@pytest.mark.slow
 def test_damage_of_either_video_is_said_of_a_comparison(tmp_path):
     whole = write_video(tmp_path / "whole.mkv", STEADY[:40])
     data = whole.read_bytes()
@@ -236,6 +245,7 @@ def test_damage_of_either_video_is_said_of_a_comparison(tmp_path):
         assert not result.complete and "ends early" in str(result.faults)
 
 
+@pytest.mark.slow
 def test_reading_again_counts_anew(tmp_path):
     whole = write_video(tmp_path / "whole.mkv", STEADY)
     data = whole.read_bytes()

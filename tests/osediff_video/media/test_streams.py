@@ -42,6 +42,7 @@ def text(payload):
     return payload[2:].split(b"\0")[0] if payload[:1] == b"\0" else payload.split(b",")[-1]
 
 
+@pytest.mark.slow
 def test_matroska_to_matroska_keeps_everything(rich, tmp_path):
     result = copy(rich, tmp_path / "out.mkv")
     before, after = held(rich), held(tmp_path / "out.mkv")
@@ -59,6 +60,7 @@ def test_a_crop_drops_the_cover(rich, tmp_path, name):
     assert "cover" not in held(tmp_path / name)[0] and cover() not in (tmp_path / name).read_bytes()
 
 
+@pytest.mark.slow
 def test_to_mp4_and_back(rich, tmp_path):
     there, back = tmp_path / "out.mp4", tmp_path / "back.mkv"
     assert copy(rich, there).verification.ok and copy(there, back).verification.ok
@@ -93,6 +95,7 @@ def test_what_becomes_of_each_stream_is_decided_before_work(rich, suffix, action
     assert all(plan.reason for plan in plans if plan.lossy)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".webm", ".ts", ".mov"])
 def test_other_containers_come_out_whole(rich, tmp_path, suffix):
     encoding = Encoding(options={"deadline": "realtime", "cpu-used": "8"}) if suffix == ".webm" else Encoding()
@@ -102,6 +105,7 @@ def test_other_containers_come_out_whole(rich, tmp_path, suffix):
     assert len(streams["audio"]) == 2 and sum(d for _, d, _ in streams["audio"][0][2]) > 0
 
 
+@pytest.mark.slow
 def test_strict_refuses_before_work(rich, tmp_path):
     with pytest.raises(OutputError, match=r"font.*|attachment"):
         copy(rich, tmp_path / "out.mp4", strict=True)
@@ -109,6 +113,7 @@ def test_strict_refuses_before_work(rich, tmp_path):
     copy(rich, tmp_path / "out.mkv", strict=True)
 
 
+@pytest.mark.slow
 def test_a_cut_takes_sound_subtitles_and_chapters_along(rich, tmp_path):
     result = copy(rich, tmp_path / "out.mkv", start_s=Fraction(1, 2), end_s=Fraction(3, 2))
     assert result.frames == 26 and read_times(tmp_path / "out.mkv")[:2] == [0, Fraction(1, 50)]
@@ -121,6 +126,7 @@ def test_a_cut_takes_sound_subtitles_and_chapters_along(rich, tmp_path):
     assert all(abs(whole[data] - time - Fraction(1, 2)) <= Fraction(1, 1000) for data, time in part.items())
 
 
+@pytest.mark.slow
 def test_a_cut_at_the_end_alone_moves_nothing(tmp_path):
     source = write_video(tmp_path / "in.mp4", [5120 + 512 * n for n in range(30)], sound_from=Fraction(1, 2))
     copy(source, tmp_path / "out.mp4", end_s=Fraction(1))  # counted from the first frame
@@ -166,6 +172,7 @@ def test_bitmap_subtitles_that_do_not_say_how_long_they_show_all_stay(tmp_path):
     assert packets(tmp_path / "out.mp4", "subtitles") == packets(source, "subtitles")
 
 
+@pytest.mark.slow
 def test_a_short_title_of_a_track_keeps_it_out_of_no_mp4(tmp_path):
     """FFmpeg reads such a one back as half a letter."""
     whole = write_video(tmp_path / "whole.mkv", [0, 40], time_base=Fraction(1, 1000), sound_from=Fraction(0))
@@ -179,12 +186,14 @@ def test_a_short_title_of_a_track_keeps_it_out_of_no_mp4(tmp_path):
     assert "ä".encode() in (tmp_path / "out.mp4").read_bytes()
 
 
+@pytest.mark.slow
 def test_sound_that_a_container_refuses_is_converted_and_stays_in_sync(tmp_path):
     source = write_video(tmp_path / "in.mp4", [512 * n for n in range(40)], sound_from=Fraction(1, 5))
     result = copy(source, tmp_path / "out.webm", Encoding(options={"deadline": "realtime", "cpu-used": "8"}))
     assert result.verification.ok and abs(result.verification.sound_error_s) <= Fraction(1, 1000)
 
 
+@pytest.mark.ci_cases(".mov-rewrite")
 @pytest.mark.parametrize(("suffix", "action"), [(".mov", "rewrite"), (".mp4", "rewrite"), (".mkv", "rewrite")])
 def test_time_code_stays(tmp_path, suffix, action):
     from osediff_video.files.suffixes import CONTAINERS
@@ -201,6 +210,7 @@ def test_time_code_stays(tmp_path, suffix, action):
         assert not any("timecode" in key.lower() for key in container.streams.video[0].metadata)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mp4", ".mov"])
 def test_hevc_is_named_as_apple_s_players_know_it(tmp_path, suffix):
     options = {"preset": "ultrafast", "x265-params": "log-level=none"}

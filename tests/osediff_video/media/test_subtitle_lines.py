@@ -48,6 +48,7 @@ def shown(path):
     return [(start, length, data[2 : 2 + int.from_bytes(data[:2])].decode()) for start, length, data in lines]
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("suffix", [".mp4", ".mov"])
 def test_overlapping_lines_are_shown_together(tmp_path, suffix):
@@ -83,6 +84,7 @@ def test_at_every_moment_the_spans_show_what_the_lines_show():
             assert result == ([joined(expected)] if expected else [])
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_drawings_and_comments_do_not_become_letters(tmp_path):
     texts = [

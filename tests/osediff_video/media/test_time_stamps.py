@@ -118,12 +118,14 @@ def test_a_woven_image_lasts_as_long_as_its_own(tmp_path):
     assert [frame.duration for frame in frames] == [40] * 6
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_times_and_sound_of_an_avi_go_through_together(tmp_path):
     result = copy(h264(tmp_path / "a.avi", sound_from=Fraction(0)), tmp_path / "out.mp4")
     assert result.verification.ok and result.complete and read_times(tmp_path / "out.mp4") == STEADY
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv"])
 def test_sound_that_an_edit_list_leaves_out_stays_out(tmp_path, suffix):

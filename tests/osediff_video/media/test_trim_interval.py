@@ -43,6 +43,7 @@ def list_shown(path):
     return [round(frame.image.mean() / 20) for frame in read(path)], [round(1000 * (s - edges_s[0])) for s in edges_s]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("tenths", "target", "start", "end", "numbers", "edges_ms"),
     [
@@ -64,12 +65,14 @@ def test_frames_audio_and_subtitles_cover_the_interval(tmp_path, tenths, target,
     assert f"00:00:00,000 --> 00:00:00,{edges_ms[-1]:03}" in (tmp_path / "a.srt").read_text()
 
 
+@pytest.mark.slow
 def test_a_clock_of_whole_frames_becomes_finer(tmp_path):
     source = write_recording(tmp_path / "in.avi", range(10), TENTH, codec="ffv1")
     result = copy(source, tmp_path / "a.mp4", start_s="0.23", end_s="0.45")
     assert list_shown(result.target) == ([2, 3, 4], [0, 70, 170, 220])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("options", "length_ms"), [({"interpolate": "20"}, 320), ({"slow_motion": 2}, 640)])
 def test_no_new_frame_lies_outside(tmp_path, options, length_ms):
     result = copy(write_recording(tmp_path / "in.mp4"), tmp_path / "a.mp4", start_s="0.33", end_s="0.65", **options)
@@ -77,6 +80,7 @@ def test_no_new_frame_lies_outside(tmp_path, options, length_ms):
     assert result.verification.ok and edges_ms[-1] == length_ms and min(np.diff(edges_ms)) > 10
 
 
+@pytest.mark.slow
 def test_an_animation_and_a_gif_are_trimmed_alike(tmp_path):
     images = [Image.new("RGB", (32, 24), (20 * number,) * 3) for number in range(4)]
     images[0].save(tmp_path / "in.webp", append_images=images[1:], duration=[100, 700, 100, 100], lossless=True)
@@ -87,6 +91,7 @@ def test_an_animation_and_a_gif_are_trimmed_alike(tmp_path):
         assert [frame.info["duration"] for frame in ImageSequence.Iterator(gif)] == [500, 100, 50]
 
 
+@pytest.mark.slow
 def test_verification_misses_the_frame_on_screen_if_the_reader_does(tmp_path, monkeypatch):
     decoded = VideoSource.decoded
     monkeypatch.setattr(

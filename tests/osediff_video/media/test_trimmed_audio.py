@@ -132,14 +132,14 @@ def check_part(source: Path, suffix: str, start_s: Fraction = START_S, end_s: Fr
     assert abs(ends_s - (end_s - start_s)) < (0.005 if is_converted else 0.11)
 
 
-@pytest.mark.pairwise
+@pytest.mark.ci_cases(".mp4-.avi-pcm_u8:11025", ".mov-.m2ts-pcm_bluray")
 @pytest.mark.parametrize(("container", "codec"), PAIRS)
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv", ".mov", ".webm", ".ts"])
-@pytest.mark.sample(17)
 def test_a_part_keeps_its_audio_in_sync(tmp_path, container, codec, suffix):
     check_part(write_source(tmp_path / f"in{container}", codec), suffix)
 
 
+@pytest.mark.ci_cases(".wmv-wmav2")
 @pytest.mark.parametrize(("container", "codec"), [(".avi", "libmp3lame:44100"), (".vob", "ac3"), (".wmv", "wmav2")])
 def test_a_part_that_is_reached_by_seeking_keeps_its_audio_in_sync(tmp_path, container, codec):
     check_part(write_source(tmp_path / f"in{container}", codec, 13), ".mp4", START_S + 11, END_S + 11)
@@ -150,20 +150,22 @@ def avi(tmp_path_factory):
     return write_source(tmp_path_factory.mktemp("mp3") / "in.avi", "libmp3lame:44100")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("start_s", "end_s"), [(START_S, None), (None, END_S)])
 def test_one_end_alone_keeps_the_audio_in_sync(avi, tmp_path, start_s, end_s):
     source = avi.copy_into(tmp_path)
     assert abs(measured(source, trim(source, ".mp4", start_s, end_s).target, start_s or 0)[0]) <= 0.0015
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("codec", "suffix"), [("aac", ".mp4"), ("libopus", ".mkv"), ("aac", ".webm")])
-@pytest.mark.sample(1)
 def test_scattered_timestamps_of_the_source_are_no_offset(tmp_path, codec, suffix):
     source = write_source(tmp_path / "in.mkv", codec, scatter_s=0.015)
     for tenths in range(3, 12):
         trim(source, suffix, Fraction(tenths, 10), Fraction(tenths + 3, 10)).target.unlink()
 
 
+@pytest.mark.ci_cases("late_s0-.mp4")
 @pytest.mark.parametrize("suffix", [".mp4", ".webm"])
 @pytest.mark.parametrize("late_s", [Fraction(7, 1000), Fraction(-12, 1000)])
 def test_verification_measures_an_offset_in_a_part(avi, tmp_path, suffix, late_s):

@@ -116,6 +116,7 @@ def test_a_one_thread_job_of_0_10_0_gets_more_threads_beside_a_gpu(tmp_path, mon
     assert simulate_buffer(result.target).least_fill > 0
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_grain_fits_the_buffer_across_joins_with_the_same_bits(tmp_path):
     source = write_grainy(tmp_path / "in.y4m", (240, 320), 54, 30, rate=6)
@@ -141,6 +142,7 @@ def test_grainy_1080p_fits_the_buffer_beside_a_gpu(tmp_path, monkeypatch):
     assert encode(source, "out", Encoding(preset="superfast", tv=True)).least_fill > 0
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_job_that_began_without_the_cap_goes_on_with_a_note(tmp_path, monkeypatch):
     def stop(progress):

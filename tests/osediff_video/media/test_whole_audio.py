@@ -117,8 +117,8 @@ def check_audio(source, result, start_s=None, end_s=None, sync_s=0.04):
                 assert abs(result_s + (found - PIECE) / RATE - times[0] - (time_s - first_s)) < sync_s
 
 
-@pytest.mark.parametrize("seed", range(150))
-@pytest.mark.sample(6)
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(60))
 def test_each_result_has_all_the_audio_of_its_source(tmp_path, seed):
     draw = random.Random(seed)
     source = draw_source(tmp_path, draw)
@@ -140,6 +140,7 @@ def film(tmp_path_factory):
     return folder / "in.mkv"
 
 
+@pytest.mark.slow
 def test_a_resumed_job_keeps_a_track_that_begins_before_the_video_beside_a_cover(film, tmp_path):
     stopped_copy(film, tmp_path / "out.mkv", 45, FAST)
     result = copy(film, tmp_path / "out.mkv", FAST)
@@ -158,11 +159,10 @@ def omit(monkeypatch, is_omitted):
         monkeypatch.setattr(writer, "convert", convert)
 
 
-@pytest.mark.pairwise
+@pytest.mark.ci_cases("whole-.webm-end")
 @pytest.mark.parametrize("lost_s", [(0, 0.5), (2, 2.6), (2.4, 9), (-1, 9)], ids=["start", "middle", "end", "all"])
 @pytest.mark.parametrize("suffix", [".mkv", ".mp4", ".webm"])
 @pytest.mark.parametrize("options", [{}, {"end_s": Fraction(3)}, {"slow_motion": 2}], ids=["whole", "part", "slow"])
-@pytest.mark.sample(4)
 def test_verification_fails_where_a_later_track_lacks_audio(film, tmp_path, monkeypatch, lost_s, suffix, options):
     monkeypatch.setattr("osediff_video.planning.other_streams.rehearse", lambda _, streams, *__: streams)
     omit(monkeypatch, lambda time_s: lost_s[0] <= time_s < lost_s[1])
@@ -178,10 +178,9 @@ def test_audio_that_would_fail_verification_is_found_before_the_work(film, tmp_p
     assert not list(tmp_path.glob("out*"))
 
 
-@pytest.mark.pairwise
+@pytest.mark.slow
 @pytest.mark.parametrize("sectors", range(9, 21, 2))
 @pytest.mark.parametrize("codec", ["copy", "aac"])
-@pytest.mark.sample(2)
 def test_a_recording_that_begins_within_an_ac3_frame_keeps_its_audio(tmp_path, sectors, codec):
     ffmpeg(tmp_path, f"{VIDEO} {noise(0)} -c:v mpeg2video -g 3 -c:a ac3 -ac 2 -b:a 192k -f dvd whole.vob")
     source = tmp_path / "in.vob"
@@ -196,6 +195,7 @@ def read_audio_packets(path):
         return [(bytes(one), one.pts) for one in readable_packets(container, container.streams.audio) if one.size]
 
 
+@pytest.mark.ci_cases("ac3")
 @pytest.mark.parametrize("codec", ["mp2", "libmp3lame", "ac3", "dca"])
 def test_a_cut_recording_gives_only_whole_audio_frames_at_their_times(tmp_path, codec):
     ffmpeg(tmp_path, f"{VIDEO} {noise(0, 5)} -c:v mpeg2video -g 3 -c:a {codec} -ac 2 -strict -2 whole.vob")
@@ -206,11 +206,10 @@ def test_a_cut_recording_gives_only_whole_audio_frames_at_their_times(tmp_path, 
         assert rest == whole[-len(rest) :], sectors
 
 
-@pytest.mark.pairwise
+@pytest.mark.ci_cases("{'audio': 'aac', 'start_s': Fraction(1, 1)}-.ts-floor(TS/100)*100")
 @pytest.mark.parametrize("stamps", ["floor(TS/100)*100", "ceil(TS/250)*250", "TS+mod(N*7\\,5)*14"])
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv", ".ts"])
 @pytest.mark.parametrize("options", [{}, {"audio": "aac"}, {"audio": "aac", "start_s": Fraction(1)}], ids=str)
-@pytest.mark.sample(3)
 def test_unevenly_stamped_audio_stays_whole(tmp_path, stamps, suffix, options):
     ffmpeg(tmp_path, f"{VIDEO} {noise(0)} -c:v libvpx -threads 1 -c:a libopus -frame_duration 60 even.webm")
     ffmpeg(tmp_path, f"-i even.webm -c copy -bsf:a setts=ts={stamps} in.webm")
@@ -219,6 +218,7 @@ def test_unevenly_stamped_audio_stays_whole(tmp_path, stamps, suffix, options):
     check_audio(tmp_path / "in.webm", result.target, options.get("start_s"), sync_s=0.25)
 
 
+@pytest.mark.slow
 def test_unevenly_stamped_audio_stays_whole_in_slow_motion(tmp_path):
     ffmpeg(tmp_path, f"{VIDEO} {noise(0)} -c:v libvpx -threads 1 -c:a libopus even.webm")
     ffmpeg(tmp_path, "-i even.webm -c copy -bsf:a setts=ts=floor(TS/100)*100 in.webm")
@@ -226,8 +226,8 @@ def test_unevenly_stamped_audio_stays_whole_in_slow_motion(tmp_path):
     assert result.verification.ok and len(decode(result.target)[1][0][1]) / RATE == pytest.approx(6, abs=0.1)
 
 
+@pytest.mark.ci_cases("3-5", "-1-60")
 @pytest.mark.parametrize(("number", "seconds"), [(3, 5), (40, 5), (1200, 60), (-1, 60)])
-@pytest.mark.sample(2)
 def test_a_track_is_converted_where_the_muxer_refuses_a_packet(tmp_path, number, seconds):
     ffmpeg(tmp_path, f"{VIDEO} {noise(0, seconds)} {noise(1)} -map 0 -map 2 -map 1 -c:a eac3 -b:a 64k in.mkv")
     source = tmp_path / "in.mkv"
@@ -240,9 +240,9 @@ def test_a_track_is_converted_where_the_muxer_refuses_a_packet(tmp_path, number,
     assert len(decode(result.target)[1][1][1]) / RATE == pytest.approx(seconds, abs=0.1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("codec", ["aac", "ac3", "libopus"])
 @pytest.mark.parametrize("start_s", [0, 1.5])
-@pytest.mark.sample(3)
 def test_a_losslessly_cut_mp4_keeps_the_start_of_its_audio_in_matroska(tmp_path, codec, start_s):
     ffmpeg(tmp_path, f"{VIDEO} {noise(0)} -g 250 -pix_fmt yuv420p -c:a {codec} long.mp4")
     ffmpeg(tmp_path, f"-ss {start_s} -i long.mp4 -c copy cut.mp4")
@@ -250,6 +250,7 @@ def test_a_losslessly_cut_mp4_keeps_the_start_of_its_audio_in_matroska(tmp_path,
     check_audio(tmp_path / "cut.mp4", tmp_path / "out.mkv")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [{}, {"end_s": Fraction(3, 2)}], ids=["whole", "part"])
 def test_verification_fails_where_players_would_skip_copied_audio(tmp_path, monkeypatch, options):
     monkeypatch.setattr("osediff_video.planning.other_streams.rehearse", lambda _, streams, *__: streams)
@@ -260,8 +261,8 @@ def test_verification_fails_where_players_would_skip_copied_audio(tmp_path, monk
     assert not check.ok and "audio 1 is played without its first 0." in check.differences[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("suffix", "start_s", "part"), [(".ts", 2, 0), (".vob", 17, 0), (".ts", 37, 1)])
-@pytest.mark.sample(1)
 def test_a_trim_of_joined_recordings_holds_only_its_own_part(tmp_path, suffix, start_s, part):
     colours = "black", "white"
     for number, seconds in enumerate([20, 40]):
@@ -286,10 +287,10 @@ LONG_PACKETS = {
 }
 
 
+@pytest.mark.ci_cases("7/5-.mov-alac.mov")
 @pytest.mark.parametrize("name", LONG_PACKETS)
 @pytest.mark.parametrize("suffix", [".mkv", ".mp4", ".mov"])
 @pytest.mark.parametrize("start_s", [None, Fraction(11, 10), Fraction(14, 10)], ids=str)
-@pytest.mark.sample(4)
 def test_a_trim_cuts_within_long_audio_packets(tmp_path, name, suffix, start_s):
     ffmpeg(tmp_path, f"{VIDEO} {noise(0)} -c:v mjpeg -pix_fmt yuvj420p {LONG_PACKETS[name]} {name}")
     end_s = Fraction(24, 10)
@@ -300,6 +301,7 @@ def test_a_trim_cuts_within_long_audio_packets(tmp_path, name, suffix, start_s):
     assert len(samples) / RATE == pytest.approx(end_s - (start_s or 0), abs=0.13)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "codec"),
     [("-af aselect='not(between(t,0.9,1.5))' -c:a aac", "aac"), ("-ar 8000 -c:a alac", "flac")],

@@ -67,6 +67,7 @@ def long(tmp_path_factory):
                        options={"g": "10", "bf": "2", "preset": "ultrafast"})  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_seeking_is_reading_less(long, monkeypatch):
     """From 40 s on the same frames come as of the whole, without decoding what lies long before."""
@@ -228,6 +229,7 @@ def test_a_place_is_known_by_its_image_too(long, monkeypatch):
     assert [f.image.tobytes() for f in result] == [f.image.tobytes() for f in frames[400:]]
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_sound_lies_beside_its_images_in_the_file(tmp_path):
     """A player that reads on need not seek; the order of a demuxer does not show it, the places in the file do."""
@@ -239,6 +241,7 @@ def test_sound_lies_beside_its_images_in_the_file(tmp_path):
     assert [kind for _, kind in places].index("audio") < 40  # of ten images a second, from the first second on
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_an_mp4_begins_at_the_very_time_of_its_source(tmp_path):
     """Its edit list counts in units of its own, which must hold every time too."""

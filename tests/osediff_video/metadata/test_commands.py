@@ -30,6 +30,7 @@ def restore_plainly(source, **settings):
     return {item.name: item for item in restore(source, "out", model="none", settings={"scale": 1, **settings}).items}
 
 
+@pytest.mark.slow
 def test_sidecars_follow_new_and_finished_results(family):
     (family / "a.jpg").write_bytes(make_photo(orientation=6))
     (family / "a.jpg.xmp").write_bytes(XMP % 6)
@@ -65,6 +66,7 @@ def test_image_refuses_a_loss_with_strict(family):
     assert Path("a.png").exists() and not Path("a.webp").exists()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("settings", "color"), [({}, (1, 1, 1, False)), ({"tv": False}, (5, 2, 2, True))])
 def test_restore_writes_for_a_tv(family, settings, color):
     write_video(family / "a.mkv", [0], size=(120, 160), tags=(5, 2, 2, 2))

@@ -46,12 +46,13 @@ def photos(tmp_path_factory):
     return sorted(folder.iterdir())
 
 
+@pytest.mark.ci_cases(".bmp")
 @pytest.mark.parametrize("suffix", FORMATS)
-@pytest.mark.sample(3)
 def test_each_format_to_each(photos, tmp_path, suffix):
     assert_nothing_is_silent(compare_files(photos, tmp_path, suffix))
 
 
+@pytest.mark.slow
 def test_every_format_keeps_exif_maker_notes_and_xmp_and_three_keep_iptc(photos):
     for path, tags in read_tags(photos).items():
         assert {("MakerNotes:LensModel", '"Sample 18-55mm"'), ("IFD0:ImageDescription", '"Дом бабушки, Köln"')} < tags
@@ -68,6 +69,7 @@ def test_the_comparison_finds_a_changed_tag_unless_it_is_reported():
     assert find_silent_changes(source, result, ["lost: captions (IPTC)"]) == ["MakerNotes:LensModel"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mp4", ".mov"])
 def test_videos_of_phones_and_camcorders(tmp_path, suffix):
     time = datetime(2003, 8, 9, 10, 11, 12)
@@ -77,6 +79,7 @@ def test_videos_of_phones_and_camcorders(tmp_path, suffix):
     assert_nothing_is_silent(compare_files(sources, tmp_path, suffix))
 
 
+@pytest.mark.ci_cases("cases/albums-False")
 @pytest.mark.parametrize(
     ("folder", "is_large"),
     [
@@ -86,7 +89,6 @@ def test_videos_of_phones_and_camcorders(tmp_path, suffix):
         pytest.param("data/video/io", True, marks=pytest.mark.slow),
     ],
 )
-@pytest.mark.sample(1)
 def test_the_shared_files(shared, tmp_path, folder, is_large):
     sources = [path for path in list_sources([shared / folder]) if (path.stat().st_size > LARGE_BYTES) == is_large]
     assert_nothing_is_silent(compare_files(sources, tmp_path))

@@ -108,6 +108,7 @@ def test_a_still_gif_keeps_its_profile(tmp_path):
     assert read_image(write_gif(tmp_path / "a.gif", SWAPPED, 1)).icc == SWAPPED
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_profile_of_an_animated_gif_is_named_unless_it_is_srgb(tmp_path):
     source = write_gif(tmp_path / "a.gif", SWAPPED)

@@ -85,6 +85,7 @@ def test_the_tags_of_any_tiff_become_a_block_without_damage():
     assert extracted > 300
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".jpg", ".png", ".tif", ".webp"])
 @pytest.mark.integration
 def test_a_photograph_is_restored_whatever_its_metadata_holds(tmp_path, suffix):

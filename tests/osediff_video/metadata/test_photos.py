@@ -242,9 +242,9 @@ def encode_tiff(pixels, order, is_planar, predictor, tile):
     return head + b"".join(parts) + pack_directory(order, end, tags)
 
 
+@pytest.mark.ci_cases("False-u2", "False-f2", "False-f8", "True-f4")
 @pytest.mark.parametrize("dtype", ["u2", "f2", "f4", "f8"])
 @pytest.mark.parametrize("is_planar", [False, True])
-@pytest.mark.sample(3)
 def test_deep_tiffs_are_read_in_every_layout(tmp_path, dtype, is_planar):
     random = np.random.default_rng(0)
     for order, is_predicted, tile, channels in np.ndindex(2, 2, 2, 4):

@@ -91,6 +91,7 @@ def test_avchd_keeps_its_time_zone_and_location(tmp_path, suffix):
     assert tags["location"] == "-33.500000+151.250000/" and not notes
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_clock_that_was_not_set_gives_one_note_and_no_date(tmp_path):
     for source in write_tape(tmp_path / "a.dv", [None]), write_avchd(tmp_path / "b.mts", [None] * 9):
@@ -110,6 +111,7 @@ def test_a_location_is_in_the_boxes_of_android_and_ios(tmp_path, suffix):
     assert XMP % 1 in data and data.index(b"moov") < data.index(b"mdat")
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_part_keeps_the_cover(tmp_path):
     cover = save_jpeg(sample_image(1))
@@ -138,6 +140,7 @@ def test_what_a_container_cannot_hold_is_named_and_fails_strict(tmp_path):
             convert(source, tmp_path / f"out{suffix}", strict=True, **options)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("tags", "size", "expected"),

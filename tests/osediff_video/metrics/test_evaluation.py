@@ -215,7 +215,6 @@ def test_two_sequences_get_the_scores_of_their_videos(tmp_path):
 
 @pytest.mark.usefixtures("no_weights")
 @pytest.mark.parametrize("name", ALL_METRICS)
-@pytest.mark.sample(5)
 def test_a_score_that_is_named_is_given_or_is_an_error(name, tmp_path):
     pan = write_pan(tmp_path / "pan", "%d.png", range(2), noise=1)
     (tmp_path / "tiny").mkdir()

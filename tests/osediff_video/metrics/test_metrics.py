@@ -208,6 +208,7 @@ def test_the_command_scores_videos_images_and_folders(tmp_path, backbone):
     assert "in common" in run(tmp_path / "empty", tmp_path / "x", code=1)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_selected_metrics_have_the_same_scores_and_need_no_torch(tmp_path):
     videos = [

@@ -16,12 +16,12 @@ from tests.releases.write_chain_jobs import FINISHED, FRAMES, JOBS, PREFILTER, S
 pytestmark = pytest.mark.integration
 
 RELEASES = Path(__file__).parents[2] / "releases"
-SLOW = ("0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0")
+WITH_EXTENSIONS = ("0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0")
 SAME_CHAIN = ("0.9.0", "0.10.0", "0.11.0", "0.12.0", "0.13.0", "0.14.0")
 """They computed as this version does, so there is nothing to note."""
 
 
-@pytest.fixture(params=["0.5.0", "0.13.0", "0.14.0", *(pytest.param(one, marks=pytest.mark.slow) for one in SLOW)])
+@pytest.fixture(params=["0.5.0", *WITH_EXTENSIONS])
 def release(request, tmp_path, monkeypatch):
     """Work on a copy of the jobs, on the instruction set that they were begun with."""
     monkeypatch.chdir(shutil.copytree(RELEASES / request.param, tmp_path / "jobs"))
@@ -46,8 +46,14 @@ def check_result(release, name):
     assert not Path(f"{name}.mp4.osediff").exists()
 
 
+@pytest.mark.ci_cases(
+    "0.5.0-restored-restored",
+    "0.5.0-prefiltered_cascade-prefiltered_cascade",
+    "0.5.0-split-restored",
+    "0.5.0-split_cascade-cascade",
+    "0.13.0-cascade-cascade",
+)
 @pytest.mark.parametrize(("name", "job"), [*zip(JOBS, JOBS, strict=True), *SPLIT_JOBS.items()])
-@pytest.mark.sample(4)
 def test_the_same_command_resumes_a_job(release, name, job):
     outcome = run("upscale", name, *JOBS[job], "--json")
     assert outcome.exit_code == 0 and f'"resumed": {FINISHED}' in outcome.stdout, outcome.output
@@ -56,9 +62,9 @@ def test_the_same_command_resumes_a_job(release, name, job):
     check_result(release, name)
 
 
+@pytest.mark.ci_cases("0.5.0-split-restored-False")
 @pytest.mark.parametrize("is_planned_again", [False, True])
 @pytest.mark.parametrize(("name", "job"), SPLIT_JOBS.items())
-@pytest.mark.sample(3)
 def test_a_split_job_goes_on_by_segments(release, name, job, is_planned_again, monkeypatch):
     monkeypatch.setattr("image_core.kernel.binding.VERSION", 1000)
     monkeypatch.setattr("osediff_video.job.folder.version", lambda _: release)  # as in an updated checkout
@@ -70,9 +76,9 @@ def test_a_split_job_goes_on_by_segments(release, name, job, is_planned_again, m
     check_result(release, name)
 
 
-@pytest.mark.parametrize("release", [*SLOW, "0.13.0", "0.14.0"], indirect=True)
+@pytest.mark.ci_cases("own_upscaler-0.13.0", "own_generator-0.14.0")
+@pytest.mark.parametrize("release", WITH_EXTENSIONS, indirect=True)
 @pytest.mark.parametrize("name", extensions.JOBS)
-@pytest.mark.sample(4)
 def test_a_job_with_a_users_stage_or_model_goes_on(release, name):
     assert extensions.run(name).resumed == FINISHED
     check_result(release, name)
@@ -80,7 +86,6 @@ def test_a_job_with_a_users_stage_or_model_goes_on(release, name):
 
 @pytest.mark.usefixtures("release")
 @pytest.mark.parametrize("options", [JOBS["restored"], JOBS["prefiltered_cascade"]], ids=["no prefilter", "x4"])
-@pytest.mark.sample(3)
 def test_another_chain_does_not_continue_a_job(options):
     outcome = run("upscale", "prefiltered", *options)
     assert outcome.exit_code == 1 and "--restart" in outcome.output

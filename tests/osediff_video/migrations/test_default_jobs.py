@@ -16,9 +16,19 @@ pytestmark = pytest.mark.integration
 RELEASES = Path(__file__).parents[2] / "releases"
 
 
+@pytest.mark.ci_cases(
+    "0.3.0-x2",
+    "0.4.0-odd_size",
+    "0.5.0-x2",
+    "0.6.0-anamorphic",
+    "0.7.0-x2",
+    "0.8.0-ten_bit",
+    "0.9.0-x2",
+    "0.10.0-anamorphic",
+    "0.11.0-anamorphic",
+)
 @pytest.mark.parametrize("name", ARGUMENTS)
 @pytest.mark.parametrize("release", [f"0.{minor}.0" for minor in range(3, 12)])
-@pytest.mark.sample(7)
 def test_a_default_job_resumes(release, name, tmp_path, monkeypatch):
     folder = Path(shutil.copytree(RELEASES / release, tmp_path / "jobs"))
     begun = read_sealed(folder / f"{name}_out.mp4.osediff" / "manifest.json")

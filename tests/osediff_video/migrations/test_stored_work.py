@@ -62,8 +62,8 @@ def go_on(folder, model=None, encoding=LOSSLESS, **options):
     )
 
 
+@pytest.mark.ci_cases("0.1.0-0.6", "0.4.0-0.7", "0.6.0-0.7", "0.7.0-0.7", "0.10.0-0.7")
 @pytest.mark.parametrize(("release", "strength"), [("0.1.0", 0.6), *((f"0.{minor}.0", 0.7) for minor in range(2, 12))])
-@pytest.mark.sample(5)
 def test_unfinished_work_of_a_release_goes_on_as_it_was_begun(work, release, strength):
     folder = work(release)
     result = go_on(folder)
@@ -196,7 +196,6 @@ def test_a_finished_result_of_0_2_0_counts_with_a_note_while_its_source_is_uncha
 
 
 @pytest.mark.parametrize("release", ["0.1.0", "0.2.0"])
-@pytest.mark.sample(1)
 def test_a_tape_goes_on_as_its_preset_deinterlaced_it(work, release):
     """The presets for tapes and discs said "on" then and say "auto" now, which makes other images."""
     folder = work(release)
@@ -208,8 +207,8 @@ def test_a_tape_goes_on_as_its_preset_deinterlaced_it(work, release):
     assert (result.frames, result.resumed) == (60, 48) and result.verification.ok
 
 
+@pytest.mark.ci_cases("out.mp4")
 @pytest.mark.parametrize("place", ["out.mp4", "out.mkv"])  # it could not be joined as the first
-@pytest.mark.sample(1)
 def test_an_interlaced_video_goes_on_with_one_image_for_each_frame(tmp_path, place):
     """As releases up to 0.2.0 made them; the same command makes one for each field where nothing was begun."""
     source, target = write_woven(tmp_path / "in.mkv", as_video(moments(28)), flag="tff"), tmp_path / "out.mkv"

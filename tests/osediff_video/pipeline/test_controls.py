@@ -72,15 +72,16 @@ def test_each_control_changes_an_image_through_the_command_as_through_python(mod
     assert np.array_equal(Image.open(tmp_path / "out.png"), more) and not np.array_equal(some, more)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_all_at_zero_is_the_network_for_clean_sources(model, clip, tmp_path):
     ours, plain = frames_of(clip, by_brightness(model, **OFF)), frames_of(clip, load_upscaler(write_model(tmp_path)))
     assert all(np.array_equal(a.image, b.image) for a, b in zip(ours, plain, strict=True))
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("video", [{}, {"fuse": False}], ids=str)
-@pytest.mark.sample(1)
 def test_auto_holds_for_a_steady_scene_and_changes_only_for_one_that_is_unlike_the_video(model, clip, video):
     said = []
     found = [frame.damage.denoise for frame in frames_of(clip, by_brightness(model, said.append), **video)]
@@ -89,6 +90,7 @@ def test_auto_holds_for_a_steady_scene_and_changes_only_for_one_that_is_unlike_t
     assert [line.partition(":")[0] for line in said[1:]] == ["found", "found in the scene at 3.0 s"]
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_reported_flags_repeat_the_result(model, clip):
     said = []
@@ -106,6 +108,7 @@ def with_levels(path, levels):
     return write_clip(path, [frame // 16 + np.uint8(200 * level) for frame, level in frames])
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("levels", "is_followed"),
@@ -118,7 +121,6 @@ def with_levels(path, levels):
     ],
     ids=["rises", "falls", "flash", "wavers", "keyframes"],
 )
-@pytest.mark.sample(3)
 def test_auto_follows_only_a_lasting_change_of_noise(model, tmp_path, levels, is_followed):
     frames = frames_of(with_levels(tmp_path / "in.mkv", levels), by_brightness(model), cuts="off")
     found = [frame.damage.denoise for frame in frames]
@@ -162,6 +164,7 @@ def test_a_resumed_job_and_workers_give_the_bits_of_one_run(model, clip, tmp_pat
         assert packets(other.target, "video") == packets(whole.target, "video")
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_shot_file_sets_controls_for_its_scene(model, clip, tmp_path):
     (shots := tmp_path / "shots.toml").write_text('[[shot]]\nnumber = 2\ndeblur = 0.5\ndenoise = "auto"\n')
@@ -181,6 +184,7 @@ def test_a_preset_sets_controls(tmp_path):
         read_preset(file)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("count", [1, 3])
 @pytest.mark.parametrize("level", [0, 128])
@@ -220,6 +224,7 @@ def test_the_settings_of_lite_x2_have_their_own_defaults(tmp_path):
     assert not fast.restores and fast.with_options(UpscaleOptions(2, deblur=0.5)).options.denoise == 0
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_probe_reports_the_controls_that_the_job_takes(model, clip):
     facts = json.loads(run("probe", clip, "--model", model, "--deblur", "0.4", "--json"))["damage"]
@@ -228,6 +233,7 @@ def test_probe_reports_the_controls_that_the_job_takes(model, clip):
     assert f"found: {facts['found']}" in said and facts["controls"]["deblur"] == 0.4
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_lite_has_its_own_automatic_values_and_its_flags_repeat_the_result(tmp_path):
     noise = np.random.default_rng(0).normal(60, 10, (3, 48, 64, 1))
@@ -281,6 +287,7 @@ def test_at_x4_ordinary_compression_is_restored():
     assert chosen_controls(UpscaleOptions(), Controls(deblock=0.4), video=CALIBRATIONS["x4"]).deblock > 0
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_still_regions_are_computed_again_when_the_controls_change(model, tmp_path):
     frames = np.stack(pan(1, 128, 192) * 44)

@@ -102,7 +102,6 @@ class Digest(Stage):
 
 
 @pytest.mark.parametrize("seed", range(40))
-@pytest.mark.sample(20)
 def test_any_range_of_segments_equals_that_of_the_whole(seed):
     draw, image = random.Random(seed), np.zeros((1, 1, 3), np.uint8)
     length, count = draw.randint(1, 9), draw.randint(1, 50)
@@ -133,8 +132,8 @@ def test_nothing_is_carried_across_a_scene_change(tmp_path):
     assert [int(image.mean()) for image in made] == [0, 0, 100, 100, 50]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stages", [[Trail()], [Trail(), Twice(), Trail(0.8), Halve()]], ids=["one", "four"])
-@pytest.mark.sample(1)
 def test_a_failed_stage_is_named_and_the_job_resumes_to_the_same_bits(clip, tmp_path, stages):
     broken = [True]
 
@@ -154,6 +153,7 @@ def test_a_failed_stage_is_named_and_the_job_resumes_to_the_same_bits(clip, tmp_
     assert all(np.array_equal(a.image, b.image) for a, b in zip(read(target), read(whole.target), strict=True))
 
 
+@pytest.mark.slow
 def test_other_weights_are_another_job(clip, tmp_path):
     (weights := tmp_path / "weights.bin").write_bytes(b"1")
     stage = stage_of(iter, files=[weights])
@@ -169,6 +169,7 @@ def test_other_weights_are_another_job(clip, tmp_path):
         job(clip, tmp_path / "out.mkv", stage)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv"])
 def test_a_stage_decides_size_depth_and_rate(tmp_path, suffix):
     source = write_video(tmp_path / "in.mp4", [512 * n for n in range(9)], size=(32, 64), sound_from=Fraction(0))
@@ -249,6 +250,7 @@ def test_frames_carry_their_source_and_its_flow(tmp_path, temporal, recurrent):
     assert seen[0].flow is None and np.median(seen[2].flow, (0, 1)) == pytest.approx((2, 0), abs=0.2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["lite-x2", "lite"])
 def test_nothing_is_rounded_to_8_bits_before_the_encoder(tmp_path, model):
     source, seen = write_clip(tmp_path / "in.mkv", pan(2, 24, 32)), []
@@ -260,6 +262,7 @@ def test_nothing_is_rounded_to_8_bits_before_the_encoder(tmp_path, model):
     assert (np.abs(255 * seen[1] - np.rint(255 * seen[1])) < 0.01).mean() < 0.1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pix_fmt", ["yuv420p", "yuv444p10le", "bgr0"])
 def test_a_model_that_follows_is_given_the_picture_that_the_encoder_would_get(tmp_path, pix_fmt):
     source, seen = write_clip(tmp_path / "in.mkv", pan(1, 24, 32), pix_fmt), []
@@ -268,6 +271,7 @@ def test_a_model_that_follows_is_given_the_picture_that_the_encoder_would_get(tm
     assert np.abs(apart).mean() < 1 and np.abs(apart.mean((0, 1))).max() < 0.1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pix_fmt", ["yuv420p", "yuvj420p", "yuv444p", "bgr0"])
 def test_more_bits_show_the_same_picture(tmp_path, pix_fmt):
     source = write_clip(tmp_path / "in.mkv", pan(1, 24, 32), pix_fmt, "mjpeg" if "j" in pix_fmt else "ffv1")

@@ -63,6 +63,7 @@ def test_a_listener_that_waits_holds_the_thread_that_announces():
     assert has_gone_on.is_set()
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_progress_stops_a_job_within_a_clip_from_the_callers_thread(source):
     class Endless(TonedClips):
@@ -86,6 +87,7 @@ def test_progress_stops_a_job_within_a_clip_from_the_callers_thread(source):
     assert {(state.frames, state.total) for state in states} == {(0, 12)}
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_an_error_of_a_callback_reaches_the_caller_from_a_report_of_activity(source, folder):
     def divide(state):
@@ -98,6 +100,7 @@ def test_an_error_of_a_callback_reaches_the_caller_from_a_report_of_activity(sou
         preview(source, folder, model=PlainResize(2), at_s=0, progress=divide)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_other_models_report_only_frames(source):
     states = []

@@ -161,9 +161,9 @@ def test_wrong_results_lead_to_float32_and_then_to_the_cpu(plug_in, results, hal
     assert (built, len(notes), remaining) == (halves, is_lost, [])
 
 
+@pytest.mark.ci_cases("lost device")
 @pytest.mark.integration
 @pytest.mark.parametrize("error", [-1, -100], ids=["lost device", "full memory"])
-@pytest.mark.sample(1)
 def test_a_failure_in_mid_job_costs_no_frame_and_the_job_resumes_without_the_gpu(source, error, plug_in, monkeypatch):
     if find_gpu() is None:
         pytest.skip("no driver for Vulkan")

@@ -27,6 +27,7 @@ def test_it_takes_bwdif_unless_told_otherwise(model, asked, expected):
     assert uses_network(VideoOptions(deinterlacer=asked), load_upscaler(model).deinterlacer) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_it_removes_nearly_as_much_noise_as_standard():
     noise = np.random.default_rng(0).normal(0, 8, (8, 128, 160, 1))
@@ -36,6 +37,7 @@ def test_it_removes_nearly_as_much_noise_as_standard():
     assert unrestored - fast > 0.9 * (unrestored - standard) > 1
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_work_that_the_name_began_as_lite_x2_fast_still_counts(tmp_path):
     def stop(state):

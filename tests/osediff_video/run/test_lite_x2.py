@@ -19,6 +19,7 @@ def model_of(result):
     return next(word for word in comment.replace(",", " ").split() if word.startswith("lite"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("asked", "expected"),
     [
@@ -35,7 +36,6 @@ def model_of(result):
     ],
     ids=str,
 )
-@pytest.mark.sample(3)
 def test_the_factor_and_the_options_choose_the_model(tmp_path, asked, expected):
     assert model_of(upscale(write_clip(tmp_path / "in.mkv", pan(2, 16, 24)), **asked)) == expected
 
@@ -47,6 +47,7 @@ def test_a_loaded_automatic_model_serves_every_factor():
         assert np.array_equal(upscaler(image, (side, side))[0], load_upscaler(name)(image, (side, side))[0])
 
 
+@pytest.mark.slow
 def test_vmaf_falls_with_blur_and_is_left_out_for_tiny_frames():
     def vmaf(sigma, side=HEIGHT):
         scores = Vmaf()
@@ -58,6 +59,7 @@ def test_vmaf_falls_with_blur_and_is_left_out_for_tiny_frames():
     assert vmaf(0.1) > 95 > vmaf(1) > vmaf(2) > 0 and vmaf(1, side=16) is None
 
 
+@pytest.mark.slow
 def test_the_temporal_strength_sets_how_much_noise_flickers():
     noise = np.random.default_rng(0).normal(0, 3, (8, HEIGHT, WIDTH, 1))
     images, changes = list((filmed(1, 0)[0] + noise).clip(0, 255).astype(np.uint8)), []

@@ -10,9 +10,10 @@ import numpy as np
 import psutil
 import pytest
 
+import osediff_video
 from image_core.device.cgroups import read_cpu_quota
 from image_core.device.processor import default_threads
-from osediff_video import Encoding, VideoOptions, api, load_upscaler, probe, unfinished_frames
+from osediff_video import Encoding, VideoOptions, load_upscaler, probe, unfinished_frames
 from osediff_video.chain import build_pipeline
 from osediff_video.files.suffixes import job_folder
 from osediff_video.run.look_ahead import survey_segments
@@ -24,7 +25,7 @@ from tests.support.motion import pan
 from tests.support.train_recipes import ENVIRONMENT
 
 integration = pytest.mark.integration
-upscale = partial(api.upscale, encoding=Encoding("ffv1"))  # x264 is not deterministic on tiny frames
+upscale = partial(osediff_video.upscale, encoding=Encoding("ffv1"))  # x264 is not deterministic on tiny frames
 FRAMES = 130
 
 
@@ -84,6 +85,7 @@ def test_memory_and_the_user_limit_the_processes(source, monkeypatch):
     assert default_threads() == layout.count_processes(*job, 9000) == 3
 
 
+@pytest.mark.slow
 @integration
 @pytest.mark.parametrize(
     ("scale", "video"),
@@ -102,6 +104,7 @@ def test_the_bits_are_those_of_one_process(scale, video, source, tmp_path, monke
     assert [state.frames for state in states] == list(range(1, whole.frames + 1)) and not list_workers()
 
 
+@pytest.mark.slow
 @integration
 def test_a_segment_is_ready_before_the_whole_video_is_read(source):
     pipeline = build_pipeline(probe(source, scale=2), load_upscaler("lite-x2"))
@@ -116,13 +119,13 @@ ON_GPU = """
 import sys
 MOCK = "from tests.support import pretended; pretended.install('cuda'); "
 exec(MOCK)
-from osediff_video import Encoding, upscale
+from osediff_video import Encoding, VideoOptions, upscale
 from osediff_video.run.processes import pool
 pool.PROGRAM = pool.PROGRAM.replace("from osediff", MOCK + "from osediff")
 for count in (1, 2):
     pool.count_processes = lambda *_: count
     options = {"device": "cuda", "precision": "fp32", "encoding": Encoding("ffv1"), "report": print}
-    upscale(sys.argv[1], f"{sys.argv[1]}.{count}.mkv", **options)
+    upscale(sys.argv[1], f"{sys.argv[1]}.{count}.mkv", video=VideoOptions(end_s=8), **options)  # two segments
 """
 
 
@@ -175,6 +178,7 @@ def test_a_slow_disk_loses_no_segment(source, resized, tmp_path, monkeypatch):
     assert "worker stopped" not in str(said) and packets(result.target, "video") == packets(resized.target, "video")
 
 
+@pytest.mark.slow
 @integration
 def test_an_interrupt_ends_the_workers(source, tmp_path, monkeypatch):
     def interrupt(state):
@@ -189,7 +193,7 @@ def test_an_interrupt_ends_the_workers(source, tmp_path, monkeypatch):
 
 PAUSING = """
 import sys, time
-from osediff_video import Encoding, upscale
+from osediff_video import Encoding, VideoOptions, upscale
 from osediff_video.run.processes import pool
 pool.count_processes = lambda *_: 2
 pause = lambda state: state.kept >= 72 and (print(flush=True), time.sleep(99))
@@ -197,9 +201,9 @@ upscale(*sys.argv[1:], scale=2, encoding=Encoding("ffv1"), progress=pause)
 """
 
 
+@pytest.mark.slow
 @integration
 @pytest.mark.parametrize("is_shared", [False, True])
-@pytest.mark.sample(1)
 def test_a_paused_and_killed_job_keeps_segments_after_a_gap(is_shared, source, tmp_path, monkeypatch):
     target = tmp_path / "out.mkv"
     with subprocess.Popen([sys.executable, "-c", PAUSING, source, target], stdout=subprocess.PIPE) as parent:

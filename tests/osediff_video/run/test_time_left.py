@@ -46,6 +46,7 @@ def test_only_a_long_wait_in_the_callback_is_a_pause(clocks, watch):
     assert watch.read() == 1
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_job_reports_no_pause(tmp_path, monkeypatch, clocks):
     monkeypatch.setattr("osediff_video.run.video.Stopwatch", lambda: Stopwatch(lambda: clocks.wall, lambda: clocks.cpu))

@@ -31,6 +31,7 @@ def threads():
     torch.set_num_threads(1)
 
 
+@pytest.mark.slow
 def test_a_video_has_the_same_bits_for_any_number_of_workers(threads):
     lite = load_upscaler("lite", device="cpu")
     frames = sample_images(7, 40, 56)
@@ -43,6 +44,7 @@ def test_a_video_has_the_same_bits_for_any_number_of_workers(threads):
         assert all(np.array_equal(*pair) for pair in zip(results[0], other, strict=True))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("temporal", ["pixel", "latent"])
 def test_a_video_has_the_same_bits_for_any_batch(threads, temporal):
     frames, results = sample_images(6, 24, 32), []
@@ -155,6 +157,7 @@ def test_memory_bounds_how_many_work_at_once(threads, monkeypatch):
     assert model.scheduler.layout_for(48, 64) == WorkerLayout(2, 2)
 
 
+@pytest.mark.slow
 def test_a_shortage_among_workers_steps_down(threads):
     frames, output, results = sample_images(3, 96, 128), [], []
     for count in (1, 2):
@@ -190,6 +193,7 @@ def test_one_image_that_is_no_number_changes_no_other(threads):
         assert all(np.array_equal(*pair) for pair in zip(expected, model(images), strict=True))
 
 
+@pytest.mark.slow
 def test_a_job_goes_on_with_other_threads_to_the_same_bits(threads, tmp_path):
     source = write_video(tmp_path / "in.mkv", LONG[:45], codec="ffv1", pix_fmt="bgr0", tags=None, size=(24, 32),
                          rate=RATE)  # fmt: skip
@@ -213,6 +217,7 @@ def test_a_job_goes_on_with_other_threads_to_the_same_bits(threads, tmp_path):
         assert np.array_equal(one.image, other.image)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not hasattr(os, "sched_setaffinity"), reason="a process cannot be kept to some cores here")
 @pytest.mark.parametrize("codec", ["x264", "x265"])
 def test_an_encoder_writes_the_same_bits_on_any_number_of_cores(tmp_path, codec):

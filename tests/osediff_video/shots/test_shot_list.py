@@ -63,6 +63,7 @@ def equal(a, b):
     return all(np.array_equal(x, y) for x, y in zip(a, b, strict=True))
 
 
+@pytest.mark.slow
 def test_a_shot_gets_what_its_table_says_and_the_rest_is_as_before(video, generator):
     (video.parent / "cuts.txt").write_text(TIME)
     cuts = str(video.parent / "cuts.txt")
@@ -79,6 +80,7 @@ def test_a_shot_gets_what_its_table_says_and_the_rest_is_as_before(video, genera
         assert equal(resumed, result[17:]), place
 
 
+@pytest.mark.slow
 def test_the_next_start_ends_a_table_and_a_number_counts_before_a_start(video, generator):
     (video.parent / "cuts.txt").write_text("0.4\n0.8")
     shots = listed(
@@ -127,6 +129,7 @@ def test_the_blend_changes_with_the_shot_and_begins_anew(video, generator):
     assert equal(frames(video, model, 21, temporal="pixel", cuts="off", shots=shots), result[21:])
 
 
+@pytest.mark.slow
 def test_tones_are_kept_behind_the_blend(video, generator):
     from image_core.images import to_tensor
     from tests.support.colors import tones
@@ -137,6 +140,7 @@ def test_tones_are_kept_behind_the_blend(video, generator):
         assert moved.abs().max() <= 0.5 * 2 / 255
 
 
+@pytest.mark.slow
 def test_another_prompt_for_a_shot(video, tiny_bundle):
     cpu = {"device": torch.device("cpu"), "dtype": torch.float32}
     usual, cat = (load_bundle(tiny_bundle, UpscaleOptions(1.0, prompt), **cpu) for prompt in (None, "a cat"))
@@ -168,8 +172,8 @@ def model(tiny_bundle):
     return load_bundle(tiny_bundle, UpscaleOptions(1.0), device=torch.device("cpu"), dtype=torch.float32)
 
 
+@pytest.mark.ci_cases("color_fix")
 @pytest.mark.parametrize("key", KEYS)
-@pytest.mark.sample(4)
 def test_every_key_of_a_table_changes_its_shot_alone(video, model, key):
     value, both = KEYS[key]
     few = video.parent / "few"
@@ -294,6 +298,7 @@ def test_numbers_nobody_means_are_one_error_at_once(tmp_path, text):
     assert time.thread_time() - started < 20  # CPU time; without a limit it would take minutes
 
 
+@pytest.mark.slow
 def test_a_file_from_windows_and_a_long_list_are_read(tmp_path):
     (tmp_path / "bom.toml").write_bytes(b"\xef\xbb\xbf[[shot]]\r\nnumber = 1\r\nstrength = 0.5\r\n")
     assert read_shot_list(tmp_path / "bom.toml")[0].given == {"strength": 0.5}

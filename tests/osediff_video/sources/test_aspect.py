@@ -61,6 +61,7 @@ def test_what_is_no_ratio_is_one_line(typed):
     assert "like 4:3" in run("probe", "in.avi", f"--aspect={typed}", code=2).splitlines()[-1]
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("size", [(720, 480), (720, 576), (704, 480), (704, 576), (720, 486)])
 def test_an_untagged_sd_frame_gets_a_hint_and_is_four_by_three_with_a_preset(tmp_path, size):
@@ -93,6 +94,7 @@ def test_the_command_hints_and_overrides_a_preset(tmp_path):
         assert (facts["output"]["width"], facts["output"]["height"]) == (width, 1080)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("rotation", "options", "size", "ratio"),
@@ -125,6 +127,7 @@ def test_the_written_file_says_it(tmp_path, name, codec):
     assert probe(tmp_path / name).display_aspect == Fraction(4, 3)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_previews_stills_sequences_and_arrays_follow(tmp_path):
     source, video = capture(tmp_path / "in.avi", 48, 32, frames=3), VideoOptions(aspect="2:1")

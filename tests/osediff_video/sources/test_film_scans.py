@@ -81,6 +81,7 @@ def test_a_copy_has_the_same_names_samples_and_headers(suffix, write):
             assert str(kept) == str(header)  # FFmpeg's short header gives NaN
 
 
+@pytest.mark.slow
 def test_patterns_keep_the_numbers_and_the_former_names_replace_a_result():
     write_shot(".tif", write_tiff)
     run("upscale", "in/shot.%04d.tif", "-o", "out/v2_%06d.dpx", *COPY)
@@ -91,6 +92,7 @@ def test_patterns_keep_the_numbers_and_the_former_names_replace_a_result():
     assert list_names("other") == [f"frame_0000000{number}.png" for number in (1, 2, 3)]
 
 
+@pytest.mark.slow
 def test_lossy_frames_become_png_unless_asked():
     write_shot(".jpg", lambda path, number: Image.fromarray(sample_image(number, 16, 24)).save(path))
     run("upscale", "in", "-o", "out", *COPY)
@@ -99,6 +101,7 @@ def test_lossy_frames_become_png_unless_asked():
     assert list_names() == list_names("in")
 
 
+@pytest.mark.slow
 def test_new_frames_are_numbered_anew_and_have_no_timecode():
     write_shot(".dpx", write_dpx)
     run("upscale", "in", "-o", "out", "--interpolate", "2x", *COPY)
@@ -121,6 +124,7 @@ def test_windows_and_pixel_aspect_follow_the_picture():
     assert (header["data"], header["display"], header["PixelAspectRatio"]) == ((0, 0, 22, 24), (0, 0, 22, 24), 0.5)
 
 
+@pytest.mark.slow
 def test_the_default_model_keeps_a_highlight_of_16_and_leaves_empty_pixels_empty():
     light = np.dstack([sample_image(0, 32, 48) / 600, np.ones((32, 48))]).astype(np.float16)
     light[8:14, 8:14, :3] = 16
@@ -208,6 +212,7 @@ def test_a_job_of_the_last_release_ends_as_it_began(monkeypatch):
     assert upscale("in", "out", **settings).already_finished
 
 
+@pytest.mark.slow
 def test_the_guide_runs():
     write_shot(".dpx", lambda path, number: write_dpx(path, number, size=(32, 48)), "scan")
     write_shot(".exr", lambda path, number: write_exr(path, draw_light(number, 4), number), "plate")

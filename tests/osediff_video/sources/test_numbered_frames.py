@@ -69,6 +69,7 @@ def test_a_format_that_holds_less_is_said(tmp_path):
         made(source, tmp_path / "other" / "%d.tga")
 
 
+@pytest.mark.slow
 def test_a_video_becomes_numbered_frames_and_the_same_command_knows_them(tmp_path):
     source = write_video(tmp_path / "in.mp4", [512 * n for n in range(5)], size=(16, 24))
     target = tmp_path / "out" / "%06d.png"
@@ -106,6 +107,7 @@ def test_a_pattern_without_output_goes_beside_its_folder(tmp_path):
     assert len(list((tmp_path / "in_x2").iterdir())) == 3 and "1 numbers are missing" in output
 
 
+@pytest.mark.slow
 def test_a_tree_of_folders_of_frames_is_mirrored(tmp_path):
     (tmp_path / "reel" / "b").mkdir(parents=True)
     write_frames(tmp_path / "reel" / "shot1", "%04d.png", range(2))
@@ -116,6 +118,7 @@ def test_a_tree_of_folders_of_frames_is_mirrored(tmp_path):
     assert counts == {"shot1_x2": 2, "b/shot2_x2": 3}
 
 
+@pytest.mark.slow
 def test_frames_resume_where_they_were_stopped(tmp_path):
     source = write_frames(tmp_path / "in", "%04d.png", range(40))
     target = tmp_path / "out" / "%04d.tif"
@@ -134,6 +137,7 @@ def test_frames_resume_where_they_were_stopped(tmp_path):
         assert path.read_bytes() == (tmp_path / "out" / path.name).read_bytes()
 
 
+@pytest.mark.slow
 def test_frames_keep_their_names_through_a_resumption(tmp_path):
     source = write_frames(tmp_path / "in", "shot.%04d.tif", range(-3, 30)).parent
     options = replace(OFF, keep_names=True, start_s=Fraction(1, 6))
@@ -168,6 +172,7 @@ def test_kept_names_take_the_format_of_a_pattern_and_refuse_new_frames(tmp_path)
     assert "--keep-names: without effect" in run(*words, tmp_path / "out.mp4")
 
 
+@pytest.mark.slow
 def test_the_assumed_frame_rate_of_a_video_is_printed(tmp_path):
     words = ["upscale", write_frames(tmp_path / "in", "%d.png", [1, 2]), "--model", "none", "-o"]
     assert "25 fps; --fps" in run(*words, tmp_path / "assumed.mp4")

@@ -92,6 +92,7 @@ def test_frames_and_images_in_memory_are_turned():
     assert np.abs(result - np.rot90(PICTURE).astype(int)).max() <= 1
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_wrong_matrix_and_range_are_overridden(tmp_path):
     right = write_clip(tmp_path / "right.mp4", colorspace=1, color_range=2)
@@ -135,6 +136,7 @@ def test_restore_turns_photographs_among_videos_but_does_not_crop_them(tmp_path)
     assert "other options" not in run("restore", tmp_path / "in" / "b.png", *words)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("is_preset", [False, True])
 def test_a_crop_applies_to_photographs_that_are_given_alone(tmp_path, is_preset):

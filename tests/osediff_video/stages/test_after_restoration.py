@@ -91,11 +91,13 @@ def test_small_text_is_bicubic(chain, made):
     assert np.abs(difference[16:-16, 16:64]).mean() < 1
 
 
+@pytest.mark.slow
 def test_an_onnx_file_gives_the_same(chain, tmp_path):
     other = load_upscaler(str(write_onnx(tmp_path / "2x.onnx", tinting())), OPTIONS, engine="onnxruntime")
     assert np.abs(of_video(other) - of_video(chain)).max() <= 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pix_fmt", ["yuv420p", "yuv422p10le"])
 def test_grey_and_the_bit_depth_are_kept(chain, pix_fmt, tmp_path):
     source = write_clip(tmp_path / "in.mkv", [frame[..., [0, 0, 0]].copy() for frame in FRAMES], pix_fmt)

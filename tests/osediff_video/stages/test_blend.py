@@ -45,6 +45,7 @@ def test_the_limited_blend_calms_more_and_leaves_no_stronger_ghost_than_its_limi
     assert 6 * unit < np.abs(change).max() < 8.6 * unit
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("blend", [LIMITED, STILL], ids=["limited", "still"])
 @pytest.mark.parametrize("rate", [0.2, 0.5, 1, 2])
@@ -62,9 +63,9 @@ def test_a_flash_gets_nothing_of_the_darker_frames(flash, blend):
     assert np.abs(run(images, blend)[-1].astype(int) - images[-1]).max() <= 1
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("depth", [np.uint8, np.uint16])
-@pytest.mark.sample(1)
 def test_the_still_blend_keeps_a_background_that_the_model_makes_shimmer(depth):
     unit, draw = np.iinfo(depth).max // 255, np.random.default_rng(0)
     images = [np.hstack([view(scene(6), 0, 0), moving]).astype(depth) * unit for moving in pan(5, 24, step=(1, 0.4))[0]]
@@ -109,6 +110,7 @@ def test_neither_motion_nor_a_flash_is_a_cut():
     assert len(list(mark_cuts(frames(black[:1])))) == 1 and not list(mark_cuts([]))
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_segment_depends_on_its_warm_up_alone():
     noisy = pan(5, 40, noise=6)[1]

@@ -45,9 +45,9 @@ def measure_tones(results, frames):
     return np.array([2 * (result.values.mean() - frame.values.mean()) for result, frame in pairs])
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("batch", [None, 25, 41])
-@pytest.mark.sample(1)
 def test_the_jump_at_a_join_is_at_most_a_third_of_that_without_overlap(batch):
     def measure_jump(temporal):
         video = VideoOptions(temporal=temporal)
@@ -59,6 +59,7 @@ def test_the_jump_at_a_join_is_at_most_a_third_of_that_without_overlap(batch):
     assert measure_jump("pixel") <= without / 3
 
 
+@pytest.mark.ci_cases("1")
 @pytest.mark.integration
 @pytest.mark.parametrize("count", [1, 66, 100, 300])
 def test_overlap_and_warm_up_add_at_most_a_third(count):
@@ -68,7 +69,6 @@ def test_overlap_and_warm_up_add_at_most_a_third(count):
 
 
 @pytest.mark.parametrize("seed", range(20))
-@pytest.mark.sample(8)
 def test_every_frame_is_its_own_and_no_clip_spans_a_cut(seed):
     draw = random.Random(seed)
     cuts = sorted(draw.sample(range(1, 150), draw.choice([0, 2, 5, 40])))
@@ -87,8 +87,8 @@ def test_a_short_scene_is_one_short_clip(length):
     assert [len(clip.frames) for clip in model.clips] == [9, {1: 1, 2: 5, 6: 9}[length], 5]
 
 
+@pytest.mark.ci_cases("0", "6", "10", "11", "16", "21", "25", "28")
 @pytest.mark.parametrize("seed", range(30))
-@pytest.mark.sample(8)
 def test_any_range_has_the_bits_of_the_whole(seed):
     draw = random.Random(seed)
     frames = make_frames(draw.randrange(120, 260), draw.sample(range(1, 260), draw.choice([0, 1, 4, 30])))

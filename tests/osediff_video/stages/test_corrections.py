@@ -155,8 +155,8 @@ def test_rotated_colour_bars_in_411_pass_the_verification(tmp_path):
     assert upscale(source, tmp_path / "out.mp4", model="none", scale=1, video=VideoOptions(rotate=90)).verification.ok
 
 
+@pytest.mark.slow
 @pytest.mark.integration
-@pytest.mark.sample(8)
 @pytest.mark.parametrize("seed", range(60))
 def test_no_correction_fails_the_verification(tmp_path, seed):
     rng = np.random.default_rng(seed)

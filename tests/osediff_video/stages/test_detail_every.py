@@ -78,11 +78,11 @@ def awkward(kind):
     return frames
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "kind",
     ["pan", "zoom", "ball", "mouth", "blink", "subtitles", "water", "fireworks", "fade", "missed cut", "two frames"],
 )
-@pytest.mark.sample(6)
 def test_no_detail_sticks_slides_or_arrives_early(kind):
     """Misplaced detail would be worse than none: the error may exceed that of bicubic nowhere."""
     frames = awkward(kind)
@@ -101,12 +101,14 @@ def test_auto_computes_what_the_flow_does_not_explain(kind, every, least, most):
     assert least <= sum(model.computed) <= most
 
 
+@pytest.mark.slow
 def test_invented_texture_does_not_pulse():
     made = upscaled(filmed(17), Sharpener(texture=4), detail_every=4)[8:16]
     energy = np.reshape([np.abs(one - cv2.GaussianBlur(one, (0, 0), 1.5)).mean() for one in made], (2, 4)).mean(0)
     assert np.ptp([energy[0], energy[1::2].mean(), energy[2]]) < 0.01 * energy.mean()
 
 
+@pytest.mark.slow
 def test_repeated_frames_stay_equal_and_a_pause_costs_one_call():
     made = upscaled([frame for frame in filmed(4) for _ in range(3)], Sharpener(2), detail_every="auto")
     assert np.array_equal(made[::3], made[1::3]) and np.array_equal(made[::3], made[2::3])
@@ -120,6 +122,7 @@ def test_a_short_video_keeps_its_frames(count):
     assert sum(model.computed) == min(count, 2)
 
 
+@pytest.mark.slow
 def test_lite_keeps_its_detail_with_fewer_calls_by_default(monkeypatch):
     frames = [building(96, 128)[20:68, 10 + n : 74 + n].astype(np.uint8) for n in range(9)]
     forward, calls = RestoredUpscaler.forward, []

@@ -125,6 +125,7 @@ def test_a_face_fades_in_and_out():
     assert np.abs(np.diff(amounts)).max() < 0.3 * amounts.max()
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_segment_continues_the_previous_one_without_a_jump():
     def sharpen(face):

@@ -60,8 +60,8 @@ def test_mixed_features_keep_their_variance(confidence):
     assert (result * previous).mean() == pytest.approx(0.7 * confidence, abs=0.03)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("decoder", ["own", "tiny"])
-@pytest.mark.sample(1)
 def test_the_blend_starts_from_the_plain_result_and_is_the_same_in_strips(tiny_bundle, source, tmp_path, decoder):
     options = {"tiny_decoder": str(write_tiny(tmp_path / "tiny"))} if decoder == "tiny" else {}
     model = loaded(tiny_bundle, **options)
@@ -70,6 +70,7 @@ def test_the_blend_starts_from_the_plain_result_and_is_the_same_in_strips(tiny_b
     assert np.abs(upscaled(source, loaded(tiny_bundle, **TILES, **options)) - latent).max() <= 1
 
 
+@pytest.mark.slow
 def test_uncertainty_maps_change_no_frame(tiny_bundle, source, tmp_path):
     model = loaded(tiny_bundle, **TILES)
     assert np.array_equal(upscaled(source, model, uncertainty=str(tmp_path / "maps"), draws=2), upscaled(source, model))
@@ -77,7 +78,6 @@ def test_uncertainty_maps_change_no_frame(tiny_bundle, source, tmp_path):
 
 
 @pytest.mark.parametrize("temporal", ["pixel", "latent"])
-@pytest.mark.sample(1)
 def test_memory_that_runs_out_within_a_scene_changes_no_frame(tiny_bundle, tmp_path, temporal):
     wide = [np.tile(image[:20, :68], (1, 2, 1)) for image in pan(5, 4, noise=3)[1]]
     source, said, seen = lossless_video(tmp_path / "in.mkv", wide), [], []

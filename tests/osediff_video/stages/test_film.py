@@ -84,6 +84,7 @@ def spoil(luma, rng):
     return draw_dirt(draw_flicker(luma, rng, is_local=False), rng)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_local", [False, True])
 def test_flicker_goes(rng, is_local):
     source = draw_flicker(clean := film(2), rng, is_local)
@@ -91,6 +92,7 @@ def test_flicker_goes(rng, is_local):
     assert after < 0.25 * before
 
 
+@pytest.mark.slow
 def test_colour_flicker_goes(rng):
     source = (film(1)[..., None] * rng.normal((1, 0.9, 0.7), 0.04, (COUNT, 1, 1, 3))).astype(np.uint8)
     result = np.stack([255 * one.values for one in run_stages(list(map(Frame, source)), Deflicker())])
@@ -105,23 +107,27 @@ LIGHTS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("light", LIGHTS)
 def test_a_change_of_light_stays(light):
     source = (16 + (film(1) - 16) * LIGHTS[light][:, None, None]).round().astype(np.uint8)
     assert np.abs(subtract(repair(source, Deflicker(), Despot()), source)).mean((1, 2)).max() < 1
 
 
+@pytest.mark.slow
 def test_a_lamp_stays_abrupt_in_flickering_film(rng):
     clean = (16 + (film(1) - 16) * LIGHTS["lamp"][:, None, None]).astype(np.uint8)
     steps = [np.diff(one.mean((1, 2)))[9] for one in (clean, repair(draw_flicker(clean, rng, False), Deflicker()))]
     assert steps[1] > 0.8 * steps[0]
 
 
+@pytest.mark.slow
 def test_a_pan_into_shadow_stays():
     source = film(8, wall=draw_wall() * np.interp(range(600), (200, 230), (1, 0.4)))
     assert np.abs(subtract(repair(source, Deflicker()), source)).mean((1, 2)).max() < 1
 
 
+@pytest.mark.slow
 def test_bars_and_subtitles_get_no_flicker(rng):
     source = draw_flicker(film(1), rng, is_local=False)
     source[:, :16], source[8:, 120:124, 40:150] = 16, 210
@@ -129,6 +135,7 @@ def test_bars_and_subtitles_get_no_flicker(rng):
     assert (result[:, :16] == 16).all() and (result[8:, 120:124, 40:150] == 210).all()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hold", [1, 2, 3])
 def test_dirt_goes_also_from_held_frames(rng, hold):
     clean, dirty = (one.repeat(hold, 0) for one in (film(3), draw_dirt(film(3), rng)))
@@ -164,6 +171,7 @@ def test_fast_objects_stay(rng, kind):
     assert (lost <= 0.1 * drawn).all(), (lost, drawn)
 
 
+@pytest.mark.slow
 def test_shake_goes_and_a_pan_stays():
     result = repair(source := film(3, 0.8), *STABILIZE)
     assert measure_jitter(result) < 0.15 * measure_jitter(source)
@@ -177,6 +185,7 @@ def test_no_border_shows_within_the_zoom_limit(speed, shake, aspect):
         assert view.measure_overhang() < 1e-9 and abs(view.turn) * 1.15 > 1 - 1e-9
 
 
+@pytest.mark.slow
 def test_a_person_does_not_move_a_tripod():
     source = film()
     for time, frame in enumerate(source):
@@ -185,6 +194,7 @@ def test_a_person_does_not_move_a_tripod():
     assert np.array_equal(repair(source, *STABILIZE), source)
 
 
+@pytest.mark.slow
 def test_bars_and_their_subtitles_stay_still():
     source = film(1, 0.8)
     source[:, :16], source[:, -24:], source[5:, -14:-8, 60:130] = 16, 16, 235
@@ -194,6 +204,7 @@ def test_bars_and_their_subtitles_stay_still():
     assert measure_jitter(result[:, 16:-24]) < 0.2 * measure_jitter(source[:, 16:-24])
 
 
+@pytest.mark.ci_cases("2-False")
 @pytest.mark.parametrize(("shake", "rests"), [(0.5, False), (2, False), (2, True)])
 def test_a_burnt_in_subtitle_stays_still_and_shows_once(shake, rests):
     source = film(0, shake, 32)
@@ -213,6 +224,7 @@ def test_bars_stay_still_in_a_fade(black):
     assert (repair(source, *STABILIZE)[:, :20] == black).all()
 
 
+@pytest.mark.slow
 def test_a_night_sky_is_no_bar():
     night = cv2.circle(np.where(np.arange(300)[:, None] < 66, 16, draw_wall()), (110, 42), 6, 230, -1)
     source = film(0, 2, wall=night)
@@ -221,12 +233,14 @@ def test_a_night_sky_is_no_bar():
     assert after < 0.2 * before
 
 
+@pytest.mark.slow
 def test_a_blinking_lamp_stays():
     source = film()
     source[9:12, 60:70, 60:70] = 235
     assert np.array_equal(repair(source, Despot()), source)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("black", [0, 16])
 def test_a_black_frame_stays_black(rng, black):
     source = draw_flicker(film(1), rng, is_local=False)
@@ -250,11 +264,13 @@ def test_nothing_to_repair_changes_nothing(kind):
     assert np.abs(subtract(repair(source, *ALL), source)).max() <= 1
 
 
+@pytest.mark.slow
 def test_held_frames_stay_held(rng):
     result = repair(spoil(film(2, 1, 8), rng).repeat(2, 0), *ALL)
     assert np.array_equal(result[::2], result[1::2])
 
 
+@pytest.mark.slow
 def test_nothing_crosses_a_cut(rng):
     source = spoil(film(2, 1, 14), rng)
     assert np.array_equal(repair(source, *ALL, cut=7), [*repair(source[:7], *ALL), *repair(source[7:], *ALL)])
@@ -291,8 +307,8 @@ def test_a_segment_alone_has_the_bits_of_the_whole_run(tmp_path, rng, is_per_sce
         assert np.array_equal(part, whole[start : start + length])
 
 
+@pytest.mark.ci_cases("none-yuv422p10le")
 @pytest.mark.parametrize(("model", "pix_fmt"), [("none", "yuv422p10le"), ("lite-x2", "bgra"), ("lite", "yuv420p")])
-@pytest.mark.sample(2)
 def test_a_job_is_repaired_and_verified(tmp_path, rng, model, pix_fmt):
     luma = draw_flicker(film(1, 0.6, 12)[:, :96, :128], rng, is_local=False)
     luma[6, 40:46, 60:66] = 250

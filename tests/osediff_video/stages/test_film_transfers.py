@@ -73,9 +73,9 @@ def test_a_subtitle_begins_no_scene():
     assert Edit.CUT not in list_edits(make_frames(source)).values()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rate", [25, 60])
 @pytest.mark.parametrize("kind", ["pulse", "dips"])
-@pytest.mark.sample(3)
 def test_recurring_changes_of_light_go(rate, kind):
     numbers = np.arange(rate * 3 // 2)
     gains = {"pulse": 1 + 0.1 * np.sin(4 * np.pi * numbers / rate), "dips": np.where(numbers % 5, 1, 0.7)}[kind]
@@ -84,6 +84,7 @@ def test_recurring_changes_of_light_go(rate, kind):
     assert after < 0.3 * before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["stage", "flashes"])
 def test_stage_lights_and_several_flashes_stay(kind):
     gains = {"stage": np.repeat([1, 0.5, 0.9, 0.6], 10), "flashes": np.where(np.arange(40) % 14 == 6, 1.2, 0.6)}[kind]
@@ -117,6 +118,7 @@ def test_a_limb_that_moves_in_the_last_picture_stays():
     assert np.array_equal(repair(source, Despot()), source)
 
 
+@pytest.mark.slow
 def test_a_passing_vehicle_does_not_take_the_picture_along():
     rng = np.random.default_rng(0)
     frames = []
@@ -128,6 +130,7 @@ def test_a_passing_vehicle_does_not_take_the_picture_along():
     assert measure_jitter(repair(source, *STABILIZE)[:, :36]) < 0.3 * measure_jitter(source[:, :36])
 
 
+@pytest.mark.slow
 def test_the_frozen_noise_of_a_sky_is_no_tripod():
     source = film(0, 1)
     source[:, :70] = 115 + cv2.GaussianBlur(np.random.default_rng(0).normal(0, 3, (70, 192)), (0, 0), 1)
@@ -139,6 +142,7 @@ def test_unrelated_pictures_are_not_moved():
     assert np.array_equal(repair(source, *STABILIZE), source)
 
 
+@pytest.mark.slow
 def test_a_sway_goes_at_any_rate():
     for rate in (30, 60):
         source = film(60 / rate * np.cos(2 * np.pi * 2.4 * np.arange(rate) / rate), count=rate)[:, :80, :112]
@@ -147,6 +151,7 @@ def test_a_sway_goes_at_any_rate():
         assert after < 0.25 * before
 
 
+@pytest.mark.slow
 def test_the_grey_noisy_bars_of_a_tape_stay():
     rng = np.random.default_rng(0)
     source = film(1, 1.5)
@@ -158,6 +163,7 @@ def test_the_grey_noisy_bars_of_a_tape_stay():
     assert measure_jitter(result[:, 20:-20]) < 0.2 * measure_jitter(source[:, 20:-20])
 
 
+@pytest.mark.ci_cases("18-50i")
 @pytest.mark.parametrize(("rate", "name"), [(16, "60i"), (NTSC * 3 / 10, "60i"), (18, "50i"), (18, "60p")])
 def test_slow_film_keeps_its_pictures_and_their_timing(tmp_path, rate, name):
     carrier = CARRIERS[name]

@@ -86,8 +86,8 @@ def test_a_walk_into_daylight_is_even(tmp_path):
     assert result.mean((1, 2)) / levels[:, None] == pytest.approx(1, abs=0.06)
 
 
+@pytest.mark.ci_cases("scene0-1")
 @pytest.mark.integration
-@pytest.mark.sample(1)
 @pytest.mark.parametrize(("scene", "seconds"), [(DAY, 1), (DAY, 6), (DARK, 4)])
 def test_fades_stay_fades(tmp_path, scene, seconds):
     images = dissolve(0, scene, seconds) + hold(scene, 4) + dissolve(scene, 0, seconds) + hold(0 * scene, 1)
@@ -98,6 +98,7 @@ def test_fades_stay_fades(tmp_path, scene, seconds):
     assert result.max() == pytest.approx(correct(decoded[seconds * RATE]), abs=3)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_correction_changes_exactly_at_a_cut(tmp_path):
     source, result = run(tmp_path, hold(DARK, 2.1) + hold(draw_scene(1, SIZE), 2))
@@ -106,8 +107,8 @@ def test_the_correction_changes_exactly_at_a_cut(tmp_path):
     assert np.ptp(gains[:17]) < 0.01 and gains[17:] == pytest.approx(1, abs=0.03)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
-@pytest.mark.sample(1)
 @pytest.mark.parametrize("has_stills", [False, True])
 def test_a_resumed_job_a_trim_and_a_frame_equal_the_whole_job(tmp_path, has_stills):
     ticks = [tick for tick in range(len(WALK)) if not has_stills or tick % 16 == 0 or tick > 80]
@@ -131,7 +132,6 @@ def test_a_resumed_job_a_trim_and_a_frame_equal_the_whole_job(tmp_path, has_stil
 
 
 @pytest.mark.integration
-@pytest.mark.sample(1)
 @pytest.mark.parametrize("delay", [None, 0])
 def test_a_stream_follows_the_light_smoothly(delay):
     frames = upscale_frames(iter(WALK), model="none", options=AUTO, fps=RATE, max_delay_frames=delay)

@@ -76,6 +76,7 @@ def test_a_scene_may_have_its_own(tmp_path):
     assert added([textured()] * 3, grain=1, shots=str(shots)).std((1, 2, 3)) == pytest.approx([1, 3, 0], abs=0.15)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pix_fmt", ["yuv420p", "yuv422p10le"])
 def test_planes_get_it_in_luma_alone(tmp_path, pix_fmt):
     source = write_clip(tmp_path / "in.mkv", [textured() + np.uint8([30, 0, 0])], pix_fmt)
@@ -98,6 +99,7 @@ def test_blocks_that_a_codec_has_flattened_get_it_too():
     assert grain[..., 0].reshape(6, 16, 8, 16).std((1, 3)).min() > 2
 
 
+@pytest.mark.slow
 def test_auto_does_not_change_with_a_subtitle():
     face = cv2.resize(cv2.imread(str(Path(__file__).parents[2] / "guards" / "face.png")), (160, 160))[..., ::-1].copy()
     boxed = cv2.rectangle(face.copy(), (4, 122), (156, 156), (30, 30, 30), -1)

@@ -199,6 +199,7 @@ def test_what_stands_still_is_restored_once_there_is_time(monkeypatch):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_machine_that_is_too_slow_says_so_and_still_gives_every_frame(source, tmp_path, monkeypatch):
     """What it measured first does not hold: frames are late until it has learnt, and then are resized."""

@@ -78,9 +78,9 @@ def test_an_impossible_rate_is_refused_before_the_work(words, code, named, tmp_p
     assert list(tmp_path.iterdir()) == [source]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "time_base"), [("in.mkv", MS), ("in.mp4", Fraction(1, 24000))])
 @pytest.mark.parametrize(("asked", "made"), [("2x", 4), ("59.94", 5), ("2.5x", 5)])
-@pytest.mark.sample(4)
 def test_times_are_exact_and_source_frames_stay(name, time_base, asked, made, tmp_path):
     source = clip(tmp_path / name, pans(6), FILM, time_base=time_base, sound_from=Fraction(0))
     target = interpolated(source, asked, "out.mp4")
@@ -91,6 +91,7 @@ def test_times_are_exact_and_source_frames_stay(name, time_base, asked, made, tm
     assert [data for _, data in packets(target, "audio")] == [data for _, data in packets(source, "audio")]
 
 
+@pytest.mark.slow
 def test_a_variable_rate_is_divided_by_a_factor_and_evened_by_a_rate(tmp_path):
     pts = [0, 80, 90, 100, 160, 240]
     source = clip(tmp_path / "in.mkv", [pan(time // 10) for time in pts], pts=pts)
@@ -118,6 +119,7 @@ def test_it_follows_the_deinterlacer_and_the_start(tmp_path):
     assert read_times(target) == [10 * number * MS for number in range(12)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("asked", "count"), [("3x", 3), ("60", 2)])
 def test_one_frame_keeps_its_duration(asked, count, tmp_path):
     source = clip(tmp_path / "in.mkv", pans(1))
@@ -137,6 +139,7 @@ def test_a_gap_stands_still_in_flat_memory(tmp_path):
         tracemalloc.stop()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("repeats", [1, 2])
 def test_nothing_morphs_across_a_cut(repeats, tmp_path):
     images = [pan(n, seed=seed) for seed in (0, 1) for n in range(4) for _ in range(repeats)]
@@ -145,6 +148,7 @@ def test_nothing_morphs_across_a_cut(repeats, tmp_path):
     assert lumas(interpolated(source, "3x"))[12 * repeats - 3 :][:4] == [before, before, before, after]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("repeats", [2, 3])
 def test_compressed_duplicates_are_bridged(repeats, tmp_path):
     images = [image for image in pans(5, 2 * repeats) for _ in range(repeats)]
@@ -152,6 +156,7 @@ def test_compressed_duplicates_are_bridged(repeats, tmp_path):
     assert find_shifts(frames, 30) == [2 * min(number, 4 * repeats) for number in range(5 * repeats)]
 
 
+@pytest.mark.slow
 def test_nothing_morphs_across_a_jump_cut(tmp_path):
     images = [pan(number, (96, 128)) for number in range(10)]
     for number, image in enumerate(images):
@@ -160,11 +165,13 @@ def test_nothing_morphs_across_a_jump_cut(tmp_path):
     assert [number for number in range(9) if made[2 * number] == made[2 * number + 1]] == [4]
 
 
+@pytest.mark.slow
 def test_dropped_frames_are_no_cut(tmp_path, shared):
     (source := tmp_path / "in.mp4").write_bytes((shared / "cases/motion/dropped_frames.mp4").read_bytes())
     assert lumas(interpolated(source, "60")) == lumas(interpolated(source, "60", "uncut.mkv", cuts="off"))
 
 
+@pytest.mark.slow
 def test_closed_captions_are_spread(tmp_path, shared):
     (source := tmp_path / "in.ts").write_bytes((shared / "cases/closed_captions.ts").read_bytes())
     target = interpolated(source, "2x", deinterlace="off", grain=1)
@@ -186,6 +193,7 @@ def test_a_rate_beyond_the_levels_of_h264_gets_a_note(tmp_path):
     assert [any("--codec x265" in note for note in plan.warnings) for plan in plans] == [False, True]
 
 
+@pytest.mark.slow
 def test_a_duplicate_that_the_codec_refines_is_bridged(tmp_path):
     images = [np.full((48, 64, 3), 30, np.uint8) for _ in range(6)]
     for number, image in enumerate(images):
@@ -197,6 +205,7 @@ def test_a_duplicate_that_the_codec_refines_is_bridged(tmp_path):
     )
 
 
+@pytest.mark.slow
 def test_a_pause_and_a_slide_stay_still(tmp_path):
     source = clip(tmp_path / "in.mkv", [pan(shift) for shift in (0, 2, *[4] * 6, *[6] * 6, 8, 10)])
     before, after = lumas(source), lumas(interpolated(source, "2x", cuts="off"))
@@ -204,8 +213,8 @@ def test_a_pause_and_a_slide_stay_still(tmp_path):
     assert after[3] not in before and after[27] not in before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("words", ["--model lite-x2 --interpolate 2x", "--model none --interpolate 10 --start 0.1"])
-@pytest.mark.sample(1)
 def test_a_split_job_gives_the_bits_of_a_whole_run(words, tmp_path):
     images = [pan((number + 1) // 2 * 2, (24, 32), seed=number // 21) for number in range(30)]
     job = [clip(tmp_path / "in.mkv", images, 6), *words.split(), "--scale", 2, "--codec", "ffv1", "--grain", "auto"]
@@ -228,10 +237,12 @@ def check_split(job, tmp_path):
     assert packets(split, "video") == packets(whole, "video")
 
 
+@pytest.mark.slow
 def test_each_new_frame_has_its_own_grain(tmp_path):
     assert len(set(lumas(interpolated(clip(tmp_path / "in.mkv", pans(2, 0)), "3x", grain=3)))) == 6
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["in.mov", "in.mkv", "in.mxf"])
 def test_a_timecode_is_converted(name, tmp_path):
     how = {"codec": "mpeg2video", "options": {}, "time_base": Fraction(1, 25), "timecode": "01:00:00:20"}
@@ -252,6 +263,7 @@ def test_probe_presets_and_previews_know_the_new_rate(tmp_path, monkeypatch):
     assert left[::2] == left[1::2] and len(set(left)) == 5
 
 
+@pytest.mark.slow
 def test_no_model_is_lanczos(tmp_path):
     source = clip(tmp_path / "in.mkv", pans(2))
     assert lumas(interpolated(source, None)) == lumas(source)
@@ -267,8 +279,8 @@ def find_shifts(frames, most):
     return [min(range(most), key=lambda shift: error(frame.image, pan(shift))) for frame in frames]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("taken", "stored", "step"), [(24, 30, 5), (25, 30, 12), (24, 60, 5)])
-@pytest.mark.sample(1)
 def test_a_cadence_of_duplicates_comes_out_at_an_even_speed(taken, stored, step, tmp_path):
     images = [pan(step * ((number + 2) * taken // stored)) for number in range(28)]
     frames = read(interpolated(clip(tmp_path / "in.mkv", images, stored), "60", cuts="off"))
@@ -276,6 +288,7 @@ def test_a_cadence_of_duplicates_comes_out_at_an_even_speed(taken, stored, step,
     assert np.ptp(shifts - np.arange(len(shifts)) * step * taken / 60) <= 1
 
 
+@pytest.mark.slow
 def test_acceleration_is_followed(tmp_path):
     images = [pan(number**2 // 2, (96, 160)) for number in range(-6, 7)]
     frames = read(interpolated(clip(tmp_path / "in.mkv", images[::3]), "3x", cuts="off"))
@@ -289,6 +302,7 @@ def write_loop(path, shifts, **tags):
     return path
 
 
+@pytest.mark.ci_cases("in.png-8-tags1-True")
 @pytest.mark.parametrize(
     ("name", "step", "tags", "loops"),
     [("in.gif", 8, {"loop": 0}, True), ("in.png", 8, {"loop": 0}, True), ("in.webp", 8, {"loop": 0}, True),
@@ -301,6 +315,7 @@ def test_a_loop_moves_on_to_its_first_frame(name, step, tags, loops, tmp_path):
     assert len(frames) == 16 and error(frames[-1].image[:, 8:-8], wanted[:, 8:-8]) < 3
 
 
+@pytest.mark.slow
 def test_a_users_stage_may_build_its_own_frames(tmp_path):
     class Rebuild(Stage):
         def run(self, frames):
@@ -315,12 +330,13 @@ def test_a_job_outlasts_new_weights(tmp_path, monkeypatch):
     source = clip(tmp_path / "in.mkv", pans(26, 0), 6)
     job = [source, *PLAIN, "--interpolate", "2x", "-o", tmp_path / "out.mkv"]
     with monkeypatch.context() as earlier:
-        earlier.setattr("osediff_video.planning.plan.Interpolation.files", (source,))
+        earlier.setattr("osediff_video.stages.interpolation.stage.Interpolation.files", (source,))
         run("plan", *job)
         run("upscale", *job, "--segments", 0)
     assert "48 from an earlier run" in run("upscale", *job)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_frames_do_not_depend_on_the_threads(tmp_path, monkeypatch):
     source, results = clip(tmp_path / "in.mkv", [pan(n, (48, 64)) for n in range(8)], 12), []

@@ -81,6 +81,7 @@ def test_the_blend_in_the_latent_begins_anew_at_a_cut_and_keeps_a_still(lite, tm
     assert np.array_equal(still[2], still[3]) and np.array_equal(still[2], still[4])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("temporal", ["latent", "pixel"])
 def test_a_video_through_a_model_of_the_published_kind(tiny, tmp_path, temporal):
     source = lossless_video(tmp_path / "in.mkv", [image[:32, :40] for image in pan(5, 5, noise=4)[1]])
@@ -91,6 +92,7 @@ def test_a_video_through_a_model_of_the_published_kind(tiny, tmp_path, temporal)
     assert [f.image.shape for f in result] == [(64, 80, 3)] * 5
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "temporal", ["latent", *(pytest.param(one, marks=pytest.mark.slow) for one in ("pixel", "off"))]
 )
@@ -105,6 +107,7 @@ def test_results_do_not_depend_on_the_batch(tiny_bundle, tmp_path, temporal):
     assert np.abs(result[0] - result[1]).max() <= 1  # another order of additions
 
 
+@pytest.mark.slow
 def test_off_is_bit_equal_to_images_alone(lite, tmp_path):
     images = [image[:40, :48] for image in pan(5, 4, noise=4)[1]]
     source = lossless_video(tmp_path / "in.mkv", images)
@@ -118,6 +121,7 @@ def tones_of(images, cuts=(0,)):
     return smooth_stats(marked)
 
 
+@pytest.mark.slow
 def test_a_pulse_is_smoothed_and_a_fade_is_not_delayed():
     base = pan(3, 1)[0][0] + np.random.default_rng(0).random((96, 128, 3))
     pulsing = [np.rint(base + (0.4 if n % 2 else -0.4) + 20).astype(np.uint8) for n in range(24)]
@@ -132,6 +136,7 @@ def test_a_pulse_is_smoothed_and_a_fade_is_not_delayed():
     assert max(map(abs, after.shift)) < 1e-9 and after.gain == pytest.approx((1, 1, 1))
 
 
+@pytest.mark.ci_cases("11")
 @pytest.mark.parametrize("shown", [1, 3, 11, 40])
 def test_tones_depend_on_the_last_frames_alone(shown):
     images = [image for image in pan(5, 60 // shown + 2, noise=5)[1] for _ in range(shown)]

@@ -43,11 +43,13 @@ def piped(tmp_path, monkeypatch, capsysbinary):
     return run
 
 
+@pytest.mark.slow
 def test_with_time_to_spare_the_frames_are_those_of_an_ordinary_run(piped):
     frames, in_time = piped(trial_s=0)
     assert (in_time.asked, in_time.resized) == (FRAMES, 0) and np.array_equal(frames, piped()[0])
 
 
+@pytest.mark.slow
 def test_on_a_slow_machine_every_frame_is_lanczos(piped):
     frames, in_time = piped(trial_s=10)
     assert (in_time.asked, in_time.resized) == (0, FRAMES) and np.abs(frames - piped(strength=0)[0]).max() <= 1

@@ -80,6 +80,7 @@ def make_model(hook, kind=OneStepUpscaler):
     return model
 
 
+@pytest.mark.ci_cases("adcsr-options2-video2")
 @pytest.mark.parametrize(
     ("name", "options", "video"),
     [
@@ -89,7 +90,6 @@ def make_model(hook, kind=OneStepUpscaler):
         ("lite", {}, {}),
     ],
 )
-@pytest.mark.sample(2)
 def test_results_are_those_without_overlap(clip, tiny_bundle, tmp_path, monkeypatch, name, options, video):
     path = write_adcsr(tmp_path / name).path if name == "adcsr" else {"sd": tiny_bundle.path}.get(name, name)
     model = load_on_gpu(path, **options)
@@ -157,6 +157,7 @@ def test_a_failure_beside_the_model_is_passed_on(clip, monkeypatch, method):
     assert not list_new_threads(before)
 
 
+@pytest.mark.slow
 def test_a_reader_that_stops_bounds_the_work_and_leaves_no_thread(long_clip):
     model = make_model(lambda _: None)
     before = threading.enumerate()
@@ -171,6 +172,7 @@ def list_new_threads(before):
     return [thread for thread in threading.enumerate() if thread not in before and "kernel" not in thread.name]
 
 
+@pytest.mark.slow
 def test_a_subclass_with_its_own_forward_gets_finished_predictions(clip):
     class Inverting(OneStepUpscaler):
         def forward(self, batch):

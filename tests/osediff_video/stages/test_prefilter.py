@@ -40,12 +40,14 @@ def planes(path):
         return np.array([frame.to_ndarray(format="yuv444p") for frame in file.decode(video=0)], float)
 
 
+@pytest.mark.slow
 def test_alone_it_keeps_the_size(cleaner, tmp_path):
     source = write_video(tmp_path / "in.mp4", [0, 512], size=(32, 48))
     made = upscale(source, model=cleaner)
     assert made.verification.ok and planes(made.target).shape == planes(source).shape
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["auto", "community"])
 def test_one_job_gives_what_two_would(cleaner, model, tmp_path):
     model = str(write_model(tmp_path / "2x.pth", compact(2))) if model == "community" else model
@@ -62,6 +64,7 @@ def test_one_job_gives_what_two_would(cleaner, model, tmp_path):
     assert next(upscale_frames(frames, model=both)).dtype == np.uint8
 
 
+@pytest.mark.slow
 def test_the_command_keeps_the_colours_and_knows_the_prefilter_by_its_weights(tmp_path):
     source, target = write_video(tmp_path / "in.mp4", [0, 512], size=(32, 48)), tmp_path / "out.mkv"
     plain = planes(upscale(source, tmp_path / "plain.mkv", scale=2, encoding=LOSSLESS).target)

@@ -49,13 +49,14 @@ def restored(*given, **named):
     return [frame for _, frame in pipeline(*given, **named).frames()]
 
 
+@pytest.mark.slow
 def test_the_pipeline_imports_no_torch():
     code = "import sys, osediff_video.chain; sys.exit('torch' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["resize", "community", "one step", "recurrent", "recurrent, single frames"])
-@pytest.mark.sample(3)
 def test_a_segment_is_the_same_alone_as_in_the_whole(tmp_path, generator, tiny, kind):
     images = pan(51, 16, 24)
     images[21:26] = [images[21]] * 5  # repeats across the start of a segment
@@ -70,6 +71,7 @@ def test_a_segment_is_the_same_alone_as_in_the_whole(tmp_path, generator, tiny, 
     assert all(np.array_equal(a.image, b.image) for (_, a), (_, b) in zip(whole[24:], alone, strict=False))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("cut_s", "warmup"), [(7, WARMUP_FRAMES), (4, 0)])
 def test_a_segment_computes_its_frames_and_their_warmup_only(tmp_path, tiny, monkeypatch, cut_s, warmup):
     (cuts := tmp_path / "cuts.txt").write_text(str(cut_s))
@@ -80,6 +82,7 @@ def test_a_segment_computes_its_frames_and_their_warmup_only(tmp_path, tiny, mon
     assert len(list(made.frames(24, 48))) == 24 and positions == list(range(24 - warmup, 48))
 
 
+@pytest.mark.slow
 def test_neighbours_count_within_a_scene_only(tmp_path, tiny):
     images, cuts = pan(6, 32, 48), tmp_path / "cuts.txt"
     cuts.write_text("0.5")
@@ -92,7 +95,6 @@ def test_neighbours_count_within_a_scene_only(tmp_path, tiny):
 
 @pytest.mark.parametrize("scale", [1, 1.5, 2, 3])
 @pytest.mark.parametrize("pix_fmt", ["yuv420p", "yuv420p10le", "yuv422p", "yuv444p12le", "yuv411p", "bgr0", "gbrp16le"])
-@pytest.mark.sample(11)
 def test_every_format_keeps_its_picture_in_place(tmp_path, bicubic, pix_fmt, scale):
     clip = write_clip(tmp_path / "in.mkv", pan(2, 27, 38 if pix_fmt != "yuv411p" else 40), pix_fmt)
     (source, _), (made, _) = read(clip), restored(clip, bicubic, scale)

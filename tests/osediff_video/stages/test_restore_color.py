@@ -169,6 +169,7 @@ def test_force_takes_any_picture(name):
     assert np.isfinite(fit_curves(sample_tones(UNFADED[name]), force=True)[:3]).all()
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_note_names_a_flag_that_corrects_images_and_videos(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
@@ -255,6 +256,7 @@ def spliced(tmp_path, monkeypatch):
     return frames
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_spliced_reel_has_one_correction_in_each_scene(spliced):
     results = [frame.image for frame in read(upscale("in.mkv", "out.mkv", encoding=LOSSLESS, **PLAIN).target)]
@@ -275,6 +277,7 @@ def test_every_kind_of_run_gives_the_same_bits(run, tmp_path):
     assert run(tmp_path / "parts.mkv", words) == in_one_run(tmp_path / "whole.mkv", words)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_files_arrays_and_a_stream_of_two_frames_agree(tmp_path):
     Image.fromarray(FADED).save(tmp_path / "in.png")

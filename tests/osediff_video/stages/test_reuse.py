@@ -73,8 +73,8 @@ def luma_of(source, model, name="out.mkv", reuse=True):
         ).astype(np.float32)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SCENES)
-@pytest.mark.sample(2)
 def test_less_is_computed_and_every_frame_is_as_without_reuse(tmp_path, monkeypatch, model, name):
     source, pixels, double = source_of(SCENES[name][0], tmp_path / "in.mp4"), [], CompactUpscaler.double
     whole = luma_of(source, model, "whole.mkv", reuse=False)
@@ -90,6 +90,7 @@ def test_less_is_computed_and_every_frame_is_as_without_reuse(tmp_path, monkeypa
     assert np.abs(errors.mean((1, 2))).max() < 0.15  # a fade that is one frame late makes 0.4
 
 
+@pytest.mark.slow
 def test_a_slow_pan_goes_on_while_a_drawing_is_held(tmp_path, model):
     frames = luma_of(source_of(pan_behind_a_figure_on_twos, tmp_path / "in.mp4"), model)
     assert np.abs(np.diff(frames[:, :60], axis=0)).mean((1, 2)).min() > 0.2

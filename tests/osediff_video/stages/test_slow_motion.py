@@ -73,9 +73,9 @@ def test_a_factor_of_one_changes_no_packet(codec):
             assert INNER_TIMES[codec](data, Fraction(1)) == data
 
 
+@pytest.mark.slow
 @integration
 @pytest.mark.parametrize(("name", "factor", "start"), [("out.mkv", 3, 0), ("out.mp4", 2.5, 0), ("out.mp4", 2, 0.6)])
-@pytest.mark.sample(1)
 def test_all_streams_follow(name, factor, start, tmp_path):
     source = write_rich(tmp_path / "in.mkv")
     target = interpolated(source, None, name, slow_motion=factor, start_s=str(start))
@@ -94,6 +94,7 @@ def test_all_streams_follow(name, factor, start, tmp_path):
     assert chapter["start"] * chapter["time_base"] == pytest.approx((1.4 - moved_s) * factor, abs=0.005)
 
 
+@pytest.mark.slow
 @integration
 @pytest.mark.parametrize(("asked", "factor", "rate"), [(None, 4, 25), ("2x", 2, 50), ("20", 5, 20)])
 def test_the_picture_moves_evenly_at_the_asked_rate(asked, factor, rate, tmp_path):
@@ -101,6 +102,7 @@ def test_the_picture_moves_evenly_at_the_asked_rate(asked, factor, rate, tmp_pat
     assert probe(target).frame_rate == rate and find_shifts(read(target), 12) == [*range(9), 8, 8, 8]
 
 
+@pytest.mark.slow
 @integration
 def test_a_variable_rate_stays_variable(tmp_path):
     source = clip(tmp_path / "in.mkv", pans(5), pts=[0, 80, 90, 100, 160])
@@ -125,6 +127,7 @@ def test_image_subtitles_show_later_and_longer(codec, shown_ms, tmp_path):
         assert packet.pts == 120 and shown.rects and shown_ms in (None, shown.end_display_time)
 
 
+@pytest.mark.slow
 @integration
 def test_a_factor_of_one_copies_the_audio(tmp_path):
     source = clip(tmp_path / "in.mkv", pans(3), sound_from=Fraction(0))
@@ -139,6 +142,7 @@ def test_an_impossible_factor_is_refused_before_the_work(words, tmp_path):
     assert list(tmp_path.iterdir()) == [source]
 
 
+@pytest.mark.slow
 @integration
 def test_probe_presets_and_previews_know_the_length(tmp_path):
     source, preset = clip(tmp_path / "in.mkv", pans(10)), tmp_path / "slow.toml"

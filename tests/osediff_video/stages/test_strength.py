@@ -45,6 +45,7 @@ def test_an_image(model):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @each_cascade
 def test_a_video(model, tmp_path):
@@ -72,6 +73,7 @@ def draw_circles():
     return drawing
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize(("picture", "is_live_action"), [(pan(1, 96, 128)[0], True), (draw_circles(), False)])
 def test_auto_blends_soft_live_action_as_its_message_says_but_no_drawing(picture, is_live_action, tmp_path):
@@ -93,6 +95,7 @@ def test_auto_blends_soft_live_action_as_its_message_says_but_no_drawing(picture
     assert np.array_equal(automatic, run(**flags))
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_lowering_deblur_never_raises_the_edge_energy(tmp_path):
     source = write_clip(tmp_path / "in.mkv", 2 * [cv2.GaussianBlur(pan(1, 96, 128)[0], (0, 0), 1)])
@@ -126,6 +129,7 @@ def test_a_sharp_or_badly_damaged_source_has_no_share(found):
     assert CALIBRATIONS["x4"].source_share(found) == 0
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_report_offers_a_command_that_makes_a_softer_result(tmp_path, monkeypatch):
     (tmp_path / "Family").mkdir()

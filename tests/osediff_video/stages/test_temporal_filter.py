@@ -85,9 +85,9 @@ def draw_case(kind):
     return frames
 
 
+@pytest.mark.slow
 @EVERY
 @pytest.mark.parametrize("scale", [2, 4])
-@pytest.mark.sample(3)
 def test_texture_holds_still_in_luma_and_chroma_and_keeps_its_contrast(scale, every):
     model = Inventor(film_scene(17), scale)
     made = upscale(model, detail_every=every)
@@ -98,6 +98,7 @@ def test_texture_holds_still_in_luma_and_chroma_and_keeps_its_contrast(scale, ev
     assert np.abs(kept[:, 1:] - 1).max() < 0.15  # the finest band of the chroma holds only rounding
 
 
+@pytest.mark.slow
 def test_a_higher_strength_is_steadier():
     model = Inventor(film_scene(9))
     flickers = [measure_flicker(upscale(model, temporal_strength=strength))[0] for strength in (0.01, 0.2, 0.4, 0.7)]
@@ -106,12 +107,12 @@ def test_a_higher_strength_is_steadier():
     assert np.array_equal(upscale(model, temporal="off"), model.results)
 
 
+@pytest.mark.slow
 @EVERY
 @pytest.mark.parametrize("scale", [pytest.param(2, marks=pytest.mark.slow), 4])
 @pytest.mark.parametrize(
     "kind", ["missed cut", "dissolve", "fade", "flash", "thin object", "coloured ball", "subtitles", "blink"]
 )
-@pytest.mark.sample(9)
 def test_no_ghost_no_frozen_motion_and_no_soft_patch(kind, scale, every, request):
     if every == "auto" and (kind, scale) in KNOWN_FAILURES:
         request.applymarker(pytest.mark.xfail(reason="see docs/results.md", strict=True))
@@ -127,6 +128,7 @@ def test_no_ghost_no_frozen_motion_and_no_soft_patch(kind, scale, every, request
     assert (ours / theirs).min() > 0.7
 
 
+@pytest.mark.slow
 @EVERY
 def test_strong_noise_neither_comes_back_nor_freezes_the_motion(every):
     truths = np.float32(film_scene(17))
@@ -137,6 +139,7 @@ def test_strong_noise_neither_comes_back_nor_freezes_the_motion(every):
     assert measure_flicker(made)[0] < measure_flicker(model.results)[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("light", [0, 3])
 def test_coarse_noise_that_the_model_removes_stays_removed(light):
     """light: the change of brightness from frame to frame, which has to pass."""
@@ -146,11 +149,13 @@ def test_coarse_noise_that_the_model_removes_stays_removed(light):
     assert (ours.std((0, 1, 2)) < 1.2 * theirs.std((0, 1, 2))).all()
 
 
+@pytest.mark.slow
 def test_a_still_scene_with_noise_is_calm():
     model = Inventor([frame + n / 1000 for n, frame in enumerate(film_scene(17, step=0))], noise=2)
     assert (measure_flicker(upscale(model), 0) < 0.3 * measure_flicker(model.results, 0)).all()
 
 
+@pytest.mark.ci_cases("3")
 @pytest.mark.parametrize("every", [1, 3, 4, "auto"])
 def test_drawings_held_for_three_frames_stay_equal_and_still_move(every):
     truths = film_scene(7, step=6)
@@ -161,6 +166,7 @@ def test_drawings_held_for_three_frames_stay_equal_and_still_move(every):
     assert len(model.calls) <= len(truths)
 
 
+@pytest.mark.ci_cases("blink-auto-4-8")
 @pytest.mark.parametrize(
     ("kind", "every", "least", "most"), [("pan", "auto", 3, 3), ("pan", 3, 7, 7), ("blink", "auto", 4, 8)]
 )
@@ -183,6 +189,7 @@ def test_tiny_frames_are_filtered(size):
     assert np.abs(upscale(model) - model.results).mean() < 10
 
 
+@pytest.mark.slow
 def test_an_endless_stream_is_read_a_bounded_way_ahead():
     model = Inventor([frame[:48, :64].copy() for frame in film_scene(24)])
     read = []
@@ -212,8 +219,8 @@ def test_live_video_is_filtered_from_earlier_frames_alone():
     assert np.abs(measure_band(made, 0, 1) / measure_band(model.results, 0, 1) - 1)[:, 0].max() < 0.1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("video", [{}, {"detail_every": "auto"}, {"detail_every": 3}])
-@pytest.mark.sample(2)
 def test_segments_give_the_bits_of_the_whole(video, tmp_path, monkeypatch):
     truths = [*draw_case("blink")[:14], *film_scene(5, seed=5)]
     truths[7:10] = 3 * [truths[7]]  # a drawing across a key frame

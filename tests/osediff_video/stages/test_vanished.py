@@ -15,9 +15,9 @@ KNOWN_FAILURES = {("lite", -18): 0.062}
 """The ceiling of a ghost, as a share of its scratch. The restoration leaves this one, with or without the generator."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "scale", "fuse"), [("lite-x2", 2, None), ("lite-x2", 2, False), ("lite", 4, None)])
 @pytest.mark.parametrize(("contrast", "turns"), [(30, 0), (-18, 1)])
-@pytest.mark.sample(4)
 def test_a_scratch_in_grain_leaves_no_ghost(tmp_path, request, model, scale, fuse, contrast, turns):
     rng, images = np.random.default_rng(0), []
     for number in range(9):

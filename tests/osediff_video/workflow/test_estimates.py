@@ -54,6 +54,7 @@ def test_the_rate_leaves_out_the_start_and_waits_for_bursts_to_even_out():
     assert Progress(121, 201, elapsed_s=13, resumed=100, startup_s=3).eta_s == 40
 
 
+@pytest.mark.slow
 def test_a_running_job_predicts_its_file_size_from_the_first_segment(tmp_path):
     source = write_video(tmp_path / "in.mkv", [512 * n for n in range(250)], size=(32, 48), sound_from=Fraction(0))
     seen = []
@@ -70,6 +71,7 @@ def test_samples_of_any_length_count_one_keyframe_for_each_segment_of_the_job(tm
     assert extrapolate_frames(plan, sample, 250) == pytest.approx(10 * 250 + 500 * 3)
 
 
+@pytest.mark.slow
 def test_a_preview_counts_audio_that_is_converted(tmp_path):
     source = write_video(tmp_path / "in.mkv", [512 * n for n in range(50)], size=(16, 16), sound_from=Fraction(0))
     slow = replace(AS_IT_IS, slow_motion=2)
@@ -78,6 +80,7 @@ def test_a_preview_counts_audio_that_is_converted(tmp_path):
     assert 1 <= made.whole_bytes / result.target.stat().st_size <= 2  # a pure tone does not use up the bitrate
 
 
+@pytest.mark.slow
 def test_a_sample_in_a_still_part_begins_with_the_frame_that_is_shown(tmp_path):
     video = write_video(tmp_path / "screen.mkv", [0, 512, 1024, 12 * 12800, 12 * 12800 + 512])
     made = preview(video, tmp_path, model=PlainResize(2), at_s=Fraction(5), seconds=1)

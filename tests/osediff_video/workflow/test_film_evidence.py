@@ -141,6 +141,7 @@ def test_late_chroma_is_aligned_whatever_the_codec(tmp_path, delay_px, kind, shi
     assert (choice.kind, choice.settings.video.chroma_shift) == (kind, shift)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("name", ["samples/birthday.mp4", "cli/web_ui/static/sample.mp4"])
 def test_the_samples_get_no_hints_for_film(name, tmp_path):

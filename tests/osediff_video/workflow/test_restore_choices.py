@@ -38,6 +38,7 @@ def plan(source, tmp_path, **arguments):
     return item
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "is_automatic"),
     [
@@ -61,6 +62,7 @@ def test_film_is_not_doubted_to_be_film(shared, tmp_path):
     assert item.findings[0] == "old film" and dict(item.suggestions)["--despot"] == "the film may have dirt"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("most", [3, 15])
 def test_the_zoom_stays_within_its_limit(tmp_path, monkeypatch, most):
     shake = np.random.default_rng(0).normal(0, 3, (30, 2))
@@ -79,6 +81,7 @@ def test_the_zoom_stays_within_its_limit(tmp_path, monkeypatch, most):
     assert most / 2 < max(zooms) <= most + 1e-6
 
 
+@pytest.mark.ci_cases("a.mov-prores-words0-a.mov")
 @pytest.mark.parametrize(
     ("name", "codec", "words", "made"),
     [
@@ -111,6 +114,7 @@ def test_another_format_is_another_result(tmp_path):
         restore(source, format="avi")
 
 
+@pytest.mark.ci_cases("True")
 @pytest.mark.parametrize("is_finished", [True, False])
 def test_work_of_the_earlier_archive_preset_still_counts(tmp_path, monkeypatch, is_finished):
     source = write_video(tmp_path / "a.mkv", [2133 * n for n in range(40)], size=(32, 48), rate=SIX_FPS)

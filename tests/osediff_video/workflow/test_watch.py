@@ -120,6 +120,7 @@ def test_folders_that_cannot_be_watched_are_refused(folders):
         assert "\n" not in str(caught.value)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_command_upscales_what_is_there_and_goes_on_after_a_failure(folders):
     source, output = folders
@@ -206,6 +207,7 @@ def test_upscale_tells_a_command_of_each_result_and_fails_with_it(folders):
     assert "goes with neither" in run("upscale", source / "film.mp4", "-o", "-", "--on-done", "true", code=2)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_image_tells_a_command_of_each_result_and_fails_with_it(folders):
     source, output = folders

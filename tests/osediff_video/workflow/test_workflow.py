@@ -44,6 +44,7 @@ def stop_after(frames):
     return progress
 
 
+@pytest.mark.slow
 def test_a_preview_shows_the_same_frames_before_and_after(video, tmp_path, monkeypatch):
     monkeypatch.setattr("osediff_video.workflow.preview.sample.MOST_STARTUP", 0)
     steady = VideoOptions(fuse=True)  # which the plain half is not
@@ -68,6 +69,7 @@ def test_the_whole_that_a_preview_estimates_is_what_is_selected(video, tmp_path,
     assert shown.whole_s == pytest.approx(shown.elapsed_s / shown.frames * 30, rel=0.05)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("first_s", "whole_s"), [(2, 2 + 9 * 6), (91, 25 + 75 * 6)])
 def test_a_preview_counts_the_start_once_up_to_a_quarter_of_its_time(video, tmp_path, monkeypatch, first_s, whole_s):
     def upscale_timed(plan, upscaler, progress, planned):
@@ -81,6 +83,7 @@ def test_a_preview_counts_the_start_once_up_to_a_quarter_of_its_time(video, tmp_
     assert shown.whole_s == pytest.approx(whole_s)
 
 
+@pytest.mark.slow
 def test_a_preview_of_an_image_is_its_middle(tmp_path):
     image = sample_image(0, 500, 700)
     write_image(tmp_path / "in.png", ImageFile(image))
@@ -117,6 +120,7 @@ def test_one_frame_is_read_at_its_time(video, tmp_path):
             read_frame(path, at_s)
 
 
+@pytest.mark.slow
 def test_unfinished_work_is_counted_and_discarded(tmp_path):
     video = write_video(tmp_path / "in.mkv", [2133 * n for n in range(40)], size=(16, 24), rate=Fraction(6))
     target = tmp_path / "out.mkv"

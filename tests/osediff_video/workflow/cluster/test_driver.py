@@ -195,6 +195,7 @@ def whole(video, tmp_path_factory):
     return everything(target)
 
 
+@pytest.mark.slow
 def test_workers_make_the_packets_of_one_run(run, whole, tmp_path, monkeypatch):
     monkeypatch.setattr("osediff_video.workflow.cluster.worker.CHUNK_BYTES", 2_000)
     outcome = run("a.mkv", "b.mkv")
@@ -206,6 +207,7 @@ def test_workers_make_the_packets_of_one_run(run, whole, tmp_path, monkeypatch):
     assert again.results[0].already_finished
 
 
+@pytest.mark.slow
 def test_workers_keep_an_edited_result(run, whole, tmp_path):
     run("a.mkv")
     (tmp_path / "a.mkv").write_bytes(b"edited")
@@ -213,6 +215,7 @@ def test_workers_keep_an_edited_result(run, whole, tmp_path):
     assert (tmp_path / "a (edited).mkv").read_bytes() == b"edited" and everything(result.target) == whole
 
 
+@pytest.mark.slow
 def test_the_longest_segments_go_first_over_all_videos(run):
     order = []
 
@@ -224,6 +227,7 @@ def test_the_longest_segments_go_first_over_all_videos(run):
     assert order[:6] and set(order[:6]) == {0, 1, 2} and order[-2:] == [3, 3]
 
 
+@pytest.mark.slow
 def test_a_lost_worker_costs_a_segment_and_no_bit(run, whole, tmp_path):
     fates = iter(["lost", None, None, "lost"])
 
@@ -235,6 +239,7 @@ def test_a_lost_worker_costs_a_segment_and_no_bit(run, whole, tmp_path):
     assert sum("lost (the machine is gone)" in note for note in outcome.notes) == 2
 
 
+@pytest.mark.slow
 def test_a_node_where_everything_fails_gets_no_more_work(run, whole, tmp_path):
     def befall(member, method, arguments, count):
         if member.node == "node 0" and method == "make":
@@ -356,8 +361,8 @@ def test_a_driver_that_is_stopped_resumes_to_the_same_packets(run, whole, tmp_pa
     assert not folder.exists()
 
 
+@pytest.mark.ci_cases("node 0")
 @pytest.mark.parametrize("node", ["node 0", "node 1"])
-@pytest.mark.sample(1)
 def test_machines_that_would_compute_other_bits_are_left_out(node, run, whole, tmp_path):
     """Also the one that comes first: another torch than that of the command is not what the others have to have."""
     facts = {node: {"torch": "1.0"}}
@@ -381,6 +386,7 @@ def test_machines_that_compute_without_torch_are_compared_by_the_rest():
     assert "architecture is arm, not x86" in machines.judge(facts | {"architecture": "arm"})
 
 
+@pytest.mark.slow
 def test_a_clock_that_jumps_changes_nothing(run, whole, tmp_path, monkeypatch):
     """Machines have other clocks: whoever asks for the time of day is told another day each time."""
     days = iter(range(0, 10**9, 86_400))
@@ -389,6 +395,7 @@ def test_a_clock_that_jumps_changes_nothing(run, whole, tmp_path, monkeypatch):
     assert not outcome.errors and everything(tmp_path / "a.mkv") == whole
 
 
+@pytest.mark.slow
 def test_a_job_that_is_resumed_decides_which_machines_fit(run, whole, tmp_path):
     """Otherwise the machine that comes first would, and the job would be refused to all that fit."""
 
@@ -409,6 +416,7 @@ def test_a_model_that_no_machine_has_ends_the_batch(run, monkeypatch):
         run("a.mkv")
 
 
+@pytest.mark.slow
 def test_shipped_inputs_need_no_shared_storage(run, whole, tmp_path, monkeypatch):
     make, opened = worker.run_segments, []
 

@@ -121,6 +121,7 @@ def test_shots_by_number_are_counted_once(video, model, tmp_path):
     assert everything(joined.target) == everything(whole.target)
 
 
+@pytest.mark.slow
 def test_a_stretch_reads_no_more_than_its_warm_up(video, plain, tmp_path, monkeypatch):
     from osediff_video.media.reading.frame_converter import FrameConverter
 
@@ -163,6 +164,7 @@ def test_what_is_missing_or_damaged_is_named(short, plain, tmp_path):
     assert assemble_job(target).frames == SHORT_FRAMES
 
 
+@pytest.mark.slow
 def test_a_segment_of_another_length_is_none_of_this_job(short, plain, tmp_path):
     target = tmp_path / "out.mkv"
     plan_job(Order(short, target, 2, EXACT), plain())
@@ -213,6 +215,7 @@ def test_no_stretch_begins_while_a_run_holds_the_job(short, plain, tmp_path, mon
         make_range(Order(short, target, 2, EXACT), plain(), range(1))
 
 
+@pytest.mark.slow
 def test_another_torch_is_refused_unless_bits_may_differ(short, plain, tmp_path, monkeypatch):
     target = tmp_path / "out.mkv"
     plan_job(Order(short, target, 2, EXACT), plain())
