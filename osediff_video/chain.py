@@ -62,8 +62,7 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
     film = build_film_repairs(scenes, plan.info)
     later = [
         *film,  # plan the camera's path, and take flicker and dirt out of the source
-        model.prefilter
-        and optional.Prefilter(model.prefilter, source),  # an x1 model, whose result replaces the source
+        model.prefilter and optional.Prefilter(model.prefilter, source),  # an x1 model's result replaces the source
         restore,  # the compact network: removes damage and upscales, as a rule from several frames
         *(build_detail(plan, scenes, prompts) if model.has_detail else ()),  # a single-image model adds fine detail
         None if restore or model.has_detail else Resize(plan.upscaled_size),  # --model none

@@ -2,7 +2,6 @@
 
 import os
 from collections.abc import Hashable
-from functools import partial
 
 from image_core.bundle.read import Bundle, check_presence, verify_bundle
 from image_core.errors import CheckpointError
@@ -26,4 +25,9 @@ def stamp_file(path: str) -> Hashable:
 
 def verify_once(bundle: Bundle) -> None:
     """Do as `verify_bundle`, unless this process has done so since the files last changed."""
-    reuse((stamp_bundle(bundle), "verified"), partial(verify_bundle, bundle))
+
+    def verify() -> bool:
+        verify_bundle(bundle)
+        return True
+
+    reuse((stamp_bundle(bundle), "verified"), verify)

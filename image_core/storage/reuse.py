@@ -27,7 +27,10 @@ class SharedArrays(dict[str, NDArray[np.float32]]):
 
 
 def reuse[T](key: Hashable, make: Callable[[], T]) -> T:
-    """Return what `make` has returned for this key, or call it. All callers share it, so its arrays are read-only."""
+    """Return what `make` has returned for this key, or call it. All callers share it, so its arrays are read-only.
+
+    None and empty values are not kept, since a reader may return them after an error that passes.
+    """
     with _LOCK:
         if key in _KEPT:
             _KEPT.move_to_end(key)
@@ -37,7 +40,7 @@ def reuse[T](key: Hashable, make: Callable[[], T]) -> T:
     for array in find_arrays(value):
         array.flags.writeable = False
         size += array.nbytes
-    if size <= MOST_BYTES:
+    if value and size <= MOST_BYTES:
         with _LOCK:
             _KEPT[key] = value, size
             while sum(size for _, size in _KEPT.values()) > MOST_BYTES:

@@ -5,13 +5,16 @@ import os
 import shutil
 import weakref
 from collections import OrderedDict
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
 
 from image_core.bundle import EMBEDDED
+from image_core.engines.kernel import read_lite_weights
 from image_core.errors import CheckpointError
 from image_core.kernel.binding import Binding
+from image_core.models.catalogue import find_model
 from image_core.storage import reuse
 from osediff_video import UpscaleOptions, load_upscaler
 from tests.support import community_models, tiny_compact
@@ -66,6 +69,13 @@ def test_a_file_that_is_damaged_after_a_load_is_refused(tmp_path):
     os.utime(weights, ns=(before.st_atime_ns, before.st_mtime_ns + 1000))
     with pytest.raises(CheckpointError, match=r"network\.safetensors"):
         run(folder)
+
+
+def test_a_read_that_fails_once_is_tried_again(monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr("image_core.storage.arrays.load", Mock(side_effect=MemoryError))
+        assert read_lite_weights(find_model("lite")) is None
+    assert read_lite_weights(find_model("lite"))
 
 
 def test_kept_weights_do_not_keep_a_model_alive():
