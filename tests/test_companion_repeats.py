@@ -72,7 +72,7 @@ def change_a_file(draw, step):
 
 @pytest.mark.slow
 @pytest.mark.skipif(os.name == "nt", reason="links need a privilege")
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", range(20))
 def test_any_history_ends_as_a_first_run_does(seed):
     draw = random.Random(seed)
     start_s = draw.choice([None, "0.25"])

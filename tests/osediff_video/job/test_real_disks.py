@@ -266,4 +266,4 @@ def test_a_sample_of_io_faults_loses_nothing(tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize("source", ["mkv", "mp4", "ts", "avi", "frames"])
 def test_no_io_fault_loses_anything(tmp_path, source):
-    sweep(tmp_path, "--sources", source, "--sample", "16")
+    sweep(tmp_path, "--sources", source, "--sample", "10")

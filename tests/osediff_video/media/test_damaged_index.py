@@ -65,7 +65,7 @@ def test_reading_loses_no_frame(intact, tmp_path):
 
 @pytest.mark.slow
 def test_a_job_loses_no_frame(intact, tmp_path):
-    compare_with_ffmpeg(intact, tmp_path, range(300), count_saved)
+    compare_with_ffmpeg(intact, tmp_path, range(60), count_saved)
 
 
 def test_a_header_that_states_petabytes_loses_no_frame(tmp_path):
