@@ -146,7 +146,6 @@ def test_a_frame_unlike_the_first_is_named():
         list(upscale_frames(frames, model=PlainResize(2.0), video=VideoOptions(temporal="off")))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("grey", [np.zeros((32, 32), np.uint8), np.arange(1024, dtype=np.uint16).reshape(32, 32) * 60])
 def test_a_loaded_model_and_upscale_image_agree_on_a_grey_image(grey):
     upscaler = osediff_video.load_upscaler("lite-faithful", osediff_video.UpscaleOptions(scale=2, strength=0.8))

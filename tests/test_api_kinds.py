@@ -234,7 +234,6 @@ def test_float_frames_of_pyav_stay_floats(model):
     ] * 3
 
 
-@pytest.mark.slow
 @pytest.mark.integration
 def test_an_interpolated_batch_holds_the_results_of_its_own_frames():
     batches = upscale_frames([TENSORS, TENSORS[:1], TENSORS[1:]], model="none", video=VideoOptions(interpolate="2x"))

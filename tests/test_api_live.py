@@ -47,7 +47,6 @@ def measure_delay(frames, **arguments):
     return max(delays)
 
 
-@pytest.mark.ci_cases("lite-x2-8")
 @pytest.mark.parametrize("bound", [0, 1, 2, 8])
 @pytest.mark.parametrize("name", [*BUNDLED[::2], *(pytest.param(one, marks=pytest.mark.slow) for one in BUNDLED[1::2])])
 def test_results_are_never_further_behind_than_the_bound_while_the_source_waits(name, bound):
@@ -170,7 +169,6 @@ def test_closing_does_not_wait_for_a_source_that_stalls(monkeypatch):
     is_over.set()
 
 
-@pytest.mark.slow
 def test_a_bounded_source_is_read_in_the_callers_thread_and_not_after_close():
     threads = []
 

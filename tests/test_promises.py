@@ -146,7 +146,48 @@ def list_model_commands():
                 yield kind, line
 
 
-@pytest.mark.ci_cases("distilled-restore in.mkv in.png -o out --scale 2")
+@pytest.mark.ci_cases(
+    "none-image in.png -o out.png",
+    "none-image in.png --dry-run",
+    "none-probe in.png",
+    "compact-image in.png -o out.png",
+    "compact-probe in.mkv",
+    "compact-probe in.png",
+    "compact-plan in.mkv -o out.mkv",
+    "cascade-image in.png -o out.png",
+    "cascade-probe in.mkv",
+    "cascade-probe in.png",
+    "cascade-plan in.mkv -o out.mkv",
+    "cascade-still in.mkv --at 0 -o out.png",
+    "lite-image in.png -o out.png",
+    "lite-probe in.mkv",
+    "lite-probe in.png",
+    "lite-plan in.mkv -o out.mkv",
+    "lite-still in.mkv --at 0 -o out.png",
+    "community-upscale in.mkv --dry-run",
+    "community-image in.png -o out.png",
+    "community-image in.png --dry-run",
+    "community-probe in.mkv",
+    "community-probe in.png",
+    "community-plan in.mkv -o out.mkv",
+    "community-bundle-image in.png -o out.png",
+    "community-bundle-image in.png --dry-run",
+    "community-bundle-probe in.mkv",
+    "community-bundle-probe in.png",
+    "community-bundle-plan in.mkv -o out.mkv",
+    "onnx-image in.png -o out.png",
+    "onnx-image in.png --dry-run",
+    "onnx-probe in.mkv",
+    "onnx-probe in.png",
+    "onnx-plan in.mkv -o out.mkv",
+    "stable-diffusion-probe in.mkv",
+    "stable-diffusion-probe in.png",
+    "dual-lora-probe in.png",
+    "distilled-restore in.mkv in.png -o out --scale 2",
+    "distilled-probe in.mkv",
+    "distilled-probe in.png",
+    "seedvr2-probe in.png",
+)
 @pytest.mark.integration
 @pytest.mark.parametrize(("kind", "line"), list(list_model_commands()))
 def test_every_kind_of_model_runs_through_every_command(kind, line, models, tmp_path, monkeypatch):  # noqa: F811

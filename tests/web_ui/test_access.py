@@ -114,7 +114,6 @@ def other_server():
         server.shutdown()
 
 
-@pytest.mark.slow
 @pytest.mark.browser
 def test_another_port_gets_nothing_that_lasts_and_the_owner_gets_in_after_a_restart(chromium, home, other_server):
     mock, received = other_server

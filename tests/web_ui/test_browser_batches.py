@@ -77,7 +77,6 @@ def test_files_are_selected_as_in_a_file_manager_and_restore_takes_the_selection
     button(page, "Clear finished").click()
 
 
-@pytest.mark.slow
 def test_a_batch_is_paused_cancelled_and_retried_with_true_totals(page, films):
     write_album(films / "batch", 64)
     open_folder(page, "batch", 64)
@@ -97,7 +96,6 @@ def test_a_batch_is_paused_cancelled_and_retried_with_true_totals(page, films):
     page.locator("#jobs").wait_for(state="hidden")
 
 
-@pytest.mark.slow
 def test_an_image_sequence_is_called_so_and_restored_once(page, films):
     (films / "shot").mkdir()
     for number in range(3):

@@ -34,7 +34,6 @@ def read_pane(page, name):
     return np.asarray(Image.open(io.BytesIO(page.request.get(address).body())).convert("RGB"), float)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["sideways.mp4", "sideways.png"])
 def test_the_live_frame_and_the_comparison_follow_each_correction(page, films, name):
     write_video(films / "sideways.mp4", [512 * n for n in range(12)], size=(48, 64))
@@ -175,7 +174,6 @@ def test_a_late_frame_preview_and_still_agree_with_the_finished_file(page, films
         assert shown.mean((0, 1)) == pytest.approx(expected, abs=2.5)
 
 
-@pytest.mark.slow
 def test_a_redo_keeps_the_rotation_and_the_crop_of_a_photograph(page, films):
     Image.fromarray(sample_image(0, 48, 64)).save(films / "print.png")
     control(page, "Model").select_option("none")

@@ -104,7 +104,7 @@ def test_draw_starts_from_the_whole_frame_and_takes_a_finger(chromium, served):
         assert_crop(page, WIDTH - 40, HEIGHT, 40, 0)
 
 
-@pytest.mark.slow
+@pytest.mark.ci_cases("auto")
 @pytest.mark.parametrize("crop", ["auto", "80x48+40+24"])
 def test_a_cropped_job_lies_on_the_same_part_of_its_source(page, crop):
     control(page, "Model").select_option("none")

@@ -19,7 +19,6 @@ def sources(tmp_path):
     return folder
 
 
-@pytest.mark.slow
 def test_each_hint_can_be_accepted(chromium, server, sources, tmp_path):
     with serving_in(server, sources, tmp_path) as address, looking(chromium, address) as page:
         show_file(page, "cel.mkv")

@@ -63,7 +63,6 @@ def test_with_a_queue_the_picture_takes_30_percent_of_the_window(page, films, si
     assert picture["width"] * picture["height"] >= 0.3 * 1366 * 768
 
 
-@pytest.mark.ci_cases("large.png-x4-100%")
 @pytest.mark.parametrize(("name", "scale", "zoom"), [("clip.mp4", "x2", "Fit"), ("large.png", "x4", "100%")])
 def test_a_preview_opens_at_100_percent_unless_that_shrinks_it(page, films, name, scale, zoom):
     Image.fromarray(sample_image(0, 200, 300)).save(films / "large.png")

@@ -105,7 +105,6 @@ def test_another_model_asks_to_replace_or_keep_both_and_a_bad_file_is_not_queued
     assert (films / "Restored/restore-report.html").read_text().count("Model: Fast") == 2
 
 
-@pytest.mark.slow
 def test_a_folder_of_frames_can_be_opened_as_photographs(page, films):
     (films / "burst").mkdir()
     for number in range(3):
@@ -124,7 +123,6 @@ def test_the_model_list_starts_with_the_main_choices(page):
     assert control(page, "Model").input_value() == "auto"
 
 
-@pytest.mark.slow
 def test_one_button_restores_videos_and_albums_and_results_are_not_reopened(page, films, served):
     (films / "Family/Album").mkdir(parents=True)
     write_video(films / "Family" / MARKUP, [0, 512], size=(24, 32))
@@ -156,7 +154,6 @@ def test_one_button_restores_videos_and_albums_and_results_are_not_reopened(page
     until(page, "document.images.length === 6 && document.images[1].naturalWidth === 128")
 
 
-@pytest.mark.slow
 def test_all_waiting_jobs_are_cancelled_at_once(page, films):
     (films / "tapes").mkdir()
     for number in range(3):

@@ -21,7 +21,6 @@ def drop(page, *paths):
         session.send("Input.dispatchDragEvent", {"type": kind, "x": 600, "y": 300, "data": data})
 
 
-@pytest.mark.slow
 def test_an_upload_keeps_its_date_and_companions_and_its_result_outlives_it(chromium, server, tmp_path):
     own = tmp_path / "own"
     (own / "Subs").mkdir(parents=True)

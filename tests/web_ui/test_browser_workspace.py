@@ -40,7 +40,6 @@ def hold(page, path):
     return wait
 
 
-@pytest.mark.slow
 def test_the_live_frame_follows_the_settings_and_nothing_outdated_looks_current(page):
     control(page, "Model").select_option("none")
     open_source(page, MARKUP)
@@ -69,7 +68,6 @@ def test_the_live_frame_follows_the_settings_and_nothing_outdated_looks_current(
     until(page, "(video => video.duration > 5 && video.currentTime > 1.7)(document.querySelector('.after video'))")
 
 
-@pytest.mark.slow
 def test_a_source_that_the_browser_cannot_play_is_converted_and_blank_until_then(page, films, served):
     upscale(films / MARKUP, films / "tape.mkv", model="none", scale=1, encoding=Encoding("ffv1"))
     control(page, "Model").select_option("none")

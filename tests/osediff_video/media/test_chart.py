@@ -72,14 +72,6 @@ def test_videos(tmp_path, source, output):
     assert (color.primaries, color.transfer) == kind.tags[1:]
 
 
-@pytest.mark.ci_cases(
-    "full range, centred, wide pixels to still.png",
-    "full range, centred, wide pixels to still.jpg",
-    "4:1:1 to out/%d.png",
-    "packed to out/%d.png",
-    "rgb to out/%d.png",
-    "pq, top left to out/%d.png",
-)
 @pytest.mark.parametrize(("source", "output"), list(pairings(PICTURES)))
 def test_pictures(tmp_path, source, output):
     kind, notes = SOURCES[source], []

@@ -64,7 +64,6 @@ def captions(path):
         return [captions_of(frame) for frame in container.decode(video=0)]
 
 
-@pytest.mark.ci_cases(".mkv-av1")
 @pytest.mark.parametrize(
     ("suffix", "codec"), [(".mkv", "x264"), (".mp4", "x264"), (".ts", "x264"), (".mp4", "x265"), (".mkv", "av1")]
 )
@@ -156,7 +155,6 @@ def test_stereo_is_kept_by_matroska_and_named_elsewhere(tmp_path):
         copy(source, tmp_path / "out.mp4", strict=True)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mkv", ".ts"])
 def test_a_second_video_is_copied_and_it_is_said(tmp_path, suffix):
     first, second = write_video(tmp_path / "a.mkv", [0, 512, 1024]), tmp_path / "two.mkv"

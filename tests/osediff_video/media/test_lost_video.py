@@ -103,9 +103,6 @@ def test_a_second_or_an_unknown_amount_is_serious(faults, is_partial, is_serious
     assert Faults(**json.loads(json.dumps(asdict(faults)))) == faults
 
 
-@pytest.mark.ci_cases(
-    ".mkv-zeroed", ".mp4-zeroed", ".mov-zeroed", ".ts-zeroed", ".mpg-zeroed", ".webm-zeroed", ".avi-cut"
-)
 @pytest.mark.parametrize(
     ("suffix", "kind"),
     [(suffix, "zeroed") for suffix in CODECS]

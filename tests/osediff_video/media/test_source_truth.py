@@ -104,7 +104,7 @@ def test_a_packet_that_gives_no_frame_and_no_error_is_stood_in_for(tmp_path):
     assert np.array_equal(frames[29].image, frames[30].image) and np.array_equal(frames[29].image, frames[31].image)
 
 
-@pytest.mark.ci_cases("mpeg2video-options4")
+@pytest.mark.ci_cases("libx264-options2", "mpeg2video-options4")
 @pytest.mark.parametrize(
     ("codec", "options"),
     [

@@ -83,7 +83,6 @@ def test_a_preview_counts_the_start_once_up_to_a_quarter_of_its_time(video, tmp_
     assert shown.whole_s == pytest.approx(whole_s)
 
 
-@pytest.mark.slow
 def test_a_preview_of_an_image_is_its_middle(tmp_path):
     image = sample_image(0, 500, 700)
     write_image(tmp_path / "in.png", ImageFile(image))
